@@ -90,7 +90,7 @@ static char *format_create_help(void)
 		"  parent=eth0           The host's interface on the LAN (macvlan)\n"
 		"  host-access=IP        An address at which the host joins (macvlan)\n"
 		"  encrypted=true        Encrypt traffic between hosts (overlay)\n\n"
-		"All driver options, which heddle-network(8) describes:\n%s",
+		"All driver options, which heddle-network-create(8) describes:\n%s",
 		list);
 }
 

@@ -76,7 +76,8 @@ stage-cli: cli
 	@install -D -m 0644 init/firewalld/service.xml '$(STAGE)$(FIREWALLDDIR)/services/heddle.xml'
 	@install -D -m 0644 completions/heddle.bash '$(STAGE)$(BASHDIR)/heddle'
 	$(call stage_files,0644,$(ZSHDIR),completions/_heddle)
-	$(call stage_files,0644,$(MANDIR)/man8,$(MANS_cli))
+	$(call stage_files,0644,$(MANDIR)/man7,$(filter %.7,$(MANS_cli)))
+	$(call stage_files,0644,$(MANDIR)/man8,$(filter %.8,$(MANS_cli)))
 	$(call stage_page_links,attach,detach check)
 	$(call stage_page_links,cluster,node token key docker-join)
 	$(call stage_page_links,lxc,lxc-hook lxc-config)

@@ -78,11 +78,11 @@ If the container has attachments in an earlier namespace, *attach* removes them 
 
 *--ip* _ADDRESS_, *--ip6* _ADDRESS_, *--mac* _ADDRESS_, *--ifname* _NAME_
 	Same as the corresponding _OPTIONS_ of *--network*, when you attach to a single network. By default, interfaces are named eth0, eth1 and
-	so on. A network can set another prefix (_container_iface_prefix_ in *heddle-network*(8)).
+	so on. A network can set another prefix (_container_iface_prefix_ in *heddle-network-create*(8)).
 
 *--alias* _NAME_
 	Give the container an additional DNS name; may be repeated. Several containers may share an alias. The network must have DNS enabled
-	(*--dns* in *heddle-network*(8)). When you attach to several networks, use *--network* _NETWORK_:alias=_NAME_ instead.
+	(*--dns* in *heddle-network-create*(8)). When you attach to several networks, use *--network* _NETWORK_:alias=_NAME_ instead.
 	_NAME_ may be a wildcard such as \*.example.com; see *heddle-dnsname*(8).
 
 *--link* _NAME_:_ALIAS_

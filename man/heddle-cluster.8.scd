@@ -45,6 +45,19 @@ Token: heddle-join-1-qk0…
 node2# heddle network create --driver overlay --subnet 10.20.0.0/16 web
 ```
 
+Containers on all hosts resolve each other by name. This test uses two network namespaces as containers:
+
+```
+node1# ip netns add db
+node1# heddle attach --network web:alias=store db
+node2# ip netns add app
+node2# heddle attach --resolv-conf --network web app
+node2# ip netns exec app ping -c 1 db
+node2# ip netns exec app ping -c 1 store
+node2# heddle detach app && ip netns delete app
+node1# heddle detach db && ip netns delete db
+```
+
 # DESCRIPTION
 
 A cluster is a group of hosts, or nodes, that run *netd*(8) and have joined each other. A network with scope *swarm* spans all nodes. A
@@ -177,7 +190,7 @@ standard output is a terminal.
 	token is listed only on the node that created it. A revoked token is listed on all nodes.
 
 *token revoke*
-	Permanently invalidate a token on all nodes. Pass the token or its ID.
+	Permanently invalidate a token on all nodes, at once. Pass the token or its ID.
 
 # THE GOSSIP KEY
 
@@ -191,6 +204,9 @@ All nodes encrypt their messages with one shared key. Rotate it in three steps:
 
 *key rotate remove*
 	Invalidate the oldest key that is not in use.
+
+In a routine rotation, give hosts that are offline time to return before you run *remove*. After a theft, do not wait: see "A host is stolen" in
+_/usr/share/doc/heddle/cluster-recovery.md_.
 
 A node that missed the whole rotation authenticates with its own identity and requests the new key, unless it was forgotten.
 

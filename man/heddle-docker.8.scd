@@ -35,7 +35,7 @@ the same plugins as *heddle-attach*(8), so they share networks, addresses and na
 The program is in heddle's CNI plugin directory. Each connection is served by its own process and all state is in files, so the driver can
 be restarted while containers run.
 
-Network options (*-o*, or _driver_opts_ in Compose) are listed in *heddle-network*(8). Ports, names, Compose and swarm services are described in
+Network options (*-o*, or _driver_opts_ in Compose) are listed in *heddle-network-create*(8). Ports, names, Compose and swarm services are described in
 _/usr/share/doc/heddle/docker.md_.
 
 # OPTIONS
@@ -413,4 +413,4 @@ _/run/heddle/docker_
 
 # SEE ALSO
 
-*heddle*(8), *heddle-network*(8), *heddle-doctor*(8), *heddle-repair*(8), *dockerd*(8)
+*heddle*(8), *heddle-network*(8), *heddle-network-create*(8), *heddle-doctor*(8), *heddle-repair*(8), *dockerd*(8)

@@ -212,7 +212,7 @@ These ACLs are keyed on a container's addresses, and are installed just after it
 On a network with an _egress_ ACL, a Docker container cannot publish a port on _[::1]_, because that needs docker_gwbridge.
 
 A rule may have the key *to* in _egress_, or *from* in _ingress_, in place of *cidr*. Its value is "network", or the _WHERE_ of an entry in
-*heddle-network*(8). A list with such a rule is an allow-list: it behaves as that page says, not as above. It works only in the object
+*heddle-network-create*(8). A list with such a rule is an allow-list: it behaves as that page and *heddle-allow-lists*(7) say, not as above. It works only in the object
 _firewall_ of those two plugins, and no other network can use the bridge.
 
 ```

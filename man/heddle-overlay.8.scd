@@ -78,6 +78,10 @@ The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD
 
 # MTU
 
+The host with the smallest MTU determines the MTU of all containers. The containers' MTU is 50 bytes smaller than that host's on an unencrypted
+network, and 130 bytes smaller on an encrypted one. Subtract another 20 bytes if the hosts use IPv6 between them. IPv6 needs an MTU of 1280. If a host's own MTU
+leaves less than 1280 after these subtractions, that host gives its containers only IPv4 addresses.
+
 A host's MTU is the smallest MTU among its cluster interface and its routes to the other hosts. Routes to other destinations do not count.
 If a host is off and the route to it falls back to the default route, heddle ignores the MTU of that default route.
 Where the hosts of an encrypted network differ in MTU,
@@ -99,8 +103,11 @@ affected. Use the VIP or the container's address, or set that sysctl to 0 on bot
 
 # SUBNETS
 
-Automatic subnets avoid the LANs and local networks of all hosts, as do those that heddle's IPAM driver gives to Docker. A host refuses new
-containers if the subnet contains its address or gateway, or overlaps one of its local networks. Running containers stay.
+An overlay's subnet must not overlap the LAN or a local network of any host.
+Automatic subnets avoid the LANs and local networks of all hosts, as do those that heddle's IPAM driver gives to Docker.
+
+If an overlap would make a host lose its connectivity, that host refuses new containers on the overlay. That is the case
+if the subnet contains its address or gateway, or overlaps one of its local networks. Running containers stay.
 *heddle network create*, *heddle doctor* and *heddle node ls* name such hosts.
 
 # ADDRESSES
@@ -118,6 +125,24 @@ then a few of them can leave other hosts without addresses in a small subnet.
 
 An overlay uses only the first 2^62 addresses of an IPv6 subnet: in _fd00:1::/64_, those up to _fd00:1::3fff:ffff:ffff:ffff_. A fixed address
 beyond them is refused. An *--ip-range* that begins beyond them is ignored, and *heddle network create* warns of that.
+
+## While a host is off
+
+Each address of an overlay belongs to one host, and only that host can hand it out. At first, all addresses belong to the host that created the
+network. Within seconds, that host picks one other host and gives it a _share_: a quarter of the free addresses, but at most 256. The VXLAN network identifiers
+(VNIs) and subnets for new networks are shared in the same way. *heddle node inspect* lists the ranges that a host owns.
+
+These limits remain:
+
+- A fixed address (*--ip*) is refused while the host that owns it is off. That also applies to a service's address. The owner is usually the
+  host that used the address last. An unused address belongs to the host that created the network, or to the one that holds the share: .176
+  to .239 in a new /24. Start the owner, or move the container to another host before you turn the owner off.
+- A stopped container on the host that created the network can lose its fixed address. The address counts as free, so it can go to another
+  host as part of a share. Choose fixed addresses outside *--ip-range*, or among the first 16 or the last 16 addresses of the subnet.
+- No share is given if the cluster has only two hosts, the subnet has at most 32 addresses (/27), or *--ip-range* has at most 8. Before you
+  turn off the host that created the network, start a container on each host that will need the network.
+- A share can run out, and is not refilled. The host that holds the share uses those addresses for its own containers, and passes some to
+  hosts that have none left. Start the host that the error message names.
 
 # INTERFACES FOR UNENCRYPTED TRAFFIC
 
@@ -211,4 +236,4 @@ as not ready if the call fails. Kubernetes would then evict the node's pods five
 
 # SEE ALSO
 
-*netd*(8), *netd.conf*(5), *heddle-network*(8), *heddle-portmap*(8), *heddle-firewall*(8)
+*netd*(8), *netd.conf*(5), *heddle-network*(8), *heddle-network-create*(8), *heddle-portmap*(8), *heddle-firewall*(8)

@@ -142,4 +142,4 @@ Podman 4 runs the CNI plugins instead of this driver.
 
 # SEE ALSO
 
-*heddle-network*(8), *heddle-users*(8), *podman-network-create*(1)
+*heddle-network*(8), *heddle-network-create*(8), *heddle-users*(8), *podman-network-create*(1)

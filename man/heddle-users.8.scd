@@ -93,7 +93,7 @@ container starts. heddle refuses a port that a service of the cluster publishes,
 
 *A forwarded port is open to everyone who can reach the host, even if ufw or another input rule denies it*, because its packets do not pass the
 input chain. To publish a port to this host only, give an address: *-p 127.0.0.1:5432:5432*. The administrator can limit the clients with
-*--allow-ingress*; see *heddle-network*(8).
+*--allow-ingress*; see *heddle-network-create*(8).
 
 ## Ports under an ingress allow-list
 

@@ -43,7 +43,8 @@ Every command accepts *--help*, and *--json* for machine-readable output. An opt
 	Same as *--help* and *--version*. The version is JSON only with *--json* after the command.
 
 *heddle network create*, *ls*, *inspect*, *log*, *update*, *rm*, *prune*, *connect*, *disconnect*
-	Manage networks, with the options and output of *docker network*. See *heddle-network*(8).
+	Manage networks, with the options and output of *docker network*. See *heddle-network*(8), *heddle-network-create*(8),
+	*heddle-network-update*(8) and *heddle-allow-lists*(7).
 
 *heddle attach*, *detach*, *check*
 	Attach a network namespace to networks, detach it, or verify its attachments. See *heddle-attach*(8).
@@ -247,5 +248,6 @@ lines may add details. A script should match only the first line of that form.
 
 # SEE ALSO
 
-*heddle-network*(8), *heddle-attach*(8), *heddle-ps*(8), *heddle-names*(8), *heddle-repair*(8), *heddle-gc*(8), *heddle-restore-host*(8), *heddle-doctor*(8), *heddle-why*(8), *heddle-graph*(8), *heddle-links*(8), *heddle-map*(8), *heddle-oci-hook*(8), *heddle-docker*(8), *heddle-podman*(8), *heddle-users*(8),
+*heddle-network*(8), *heddle-network-create*(8), *heddle-network-update*(8), *heddle-allow-lists*(7),
+*heddle-attach*(8), *heddle-ps*(8), *heddle-names*(8), *heddle-repair*(8), *heddle-gc*(8), *heddle-restore-host*(8), *heddle-doctor*(8), *heddle-why*(8), *heddle-graph*(8), *heddle-links*(8), *heddle-map*(8), *heddle-oci-hook*(8), *heddle-docker*(8), *heddle-podman*(8), *heddle-users*(8),
 *heddle-lxc*(8), *heddle-kubernetes*(8), *heddle-install*(8), *heddle-cluster*(8), *heddle-service*(8), *netd*(8), *heddle-bridge*(8), *heddle-host-local*(8)

@@ -21,7 +21,8 @@ Token: heddle-join-1-Hn3…
 # systemctl enable --now heddle-netd
 ```
 
-_/usr/share/doc/heddle/cluster.md_ has the ports to open, and the steps to run a cluster.
+_/usr/share/doc/heddle/cluster.md_ has the ports to open, and the steps to run a cluster. _cluster-recovery.md_ beside it has those
+for a lost or stolen host.
 
 # DESCRIPTION
 

@@ -24,7 +24,7 @@ void allow_refusals_find_dnat_target(const struct network *net,
 				     struct allow_flow *flow);
 
 /**
- * allow_refusals_add_to_inspect() - add the member "AllowLists" (heddle-network(8)) to @doc
+ * allow_refusals_add_to_inspect() - add the member "AllowLists" (heddle-network-create(8)) to @doc
  * @inventory: of @net, or of all networks if allow_refusals_need_all_attachments()
  *
  * Does nothing for a network without a list.  What the present list allows is left out.

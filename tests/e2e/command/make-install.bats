@@ -50,6 +50,7 @@ in_sandbox() {
 	[ -f "$tmp/usr/share/zsh/vendor-completions/_heddle" ]
 	[ -f "$tmp/usr/share/man/man8/heddle-bridge.8" ]
 	[ -f "$tmp/usr/share/man/man8/heddle.8" ]
+	[ -f "$tmp/usr/share/man/man7/heddle-allow-lists.7" ]
 	grep -q 'node drain' "$tmp/usr/share/man/man8/heddle-node.8"
 	"$tmp/usr/sbin/netd" --version
 	[ -f "$tmp/usr/share/man/man5/netd.conf.5" ]

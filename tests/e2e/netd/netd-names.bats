@@ -3,7 +3,7 @@
 #
 # DNS on multi-host networks: each host answers for the containers of all hosts.
 #
-# covers: netd/names/* netd/networks/dns-zones.c lib/names/zone-file* overlay/rows/endpoint-row.* docs/cluster.md
+# covers: netd/names/* netd/networks/dns-zones.c lib/names/zone-file* overlay/rows/endpoint-row.* man/heddle-cluster.8.scd
 
 # shellcheck disable=SC2154 # bats sets output
 
@@ -295,11 +295,11 @@ podman_asks() {
 	answers a <<<"one hello A soon: NOERROR $IP4_one"
 }
 
-# page_lines HEADING: the commands of several hosts in that section of docs/cluster.md, "first#  heddle …"
-page_lines() { sed -n "/^## $1\$/,/^## /s/^\(first\|second\)#  */\1 /p" "$TOP_DIR/docs/cluster.md"; }
+# page_lines: the commands under EXAMPLE in heddle-cluster(8), each after its host: "node1 heddle …"
+page_lines() { sed -n '/^# EXAMPLE$/,/^# /s/^\(node[12]\)# /\1 /p' "$TOP_DIR/man/heddle-cluster.8.scd"; }
 
 # page_names: the commands after the network's creation
-page_names() { page_lines Start | sed '/heddle network create/d'; }
+page_names() { page_lines | sed '1,/heddle network create/d'; }
 
 @test "a derived name resolves on other hosts, yields to an explicit one, and selects no service's tasks" {
 	local id
@@ -325,14 +325,14 @@ page_names() { page_lines Start | sed '/heddle network create/d'; }
 
 @test "the documented commands for multi-host DNS work and clean up" {
 	local host line
-	declare -A where=([first]=a [second]=b)
+	declare -A where=([node1]=a [node2]=b)
 	host_start a b
 	cluster_found a
 	cluster_join b a
 	settle a b
 	typed() { on_host "$1" env PATH="${PLUGINS%/*}:$PATH" CNI_PATH="$PLUGINS" sh -exc "$2"; }
-	typed a "$(page_lines Start | sed -n 's/^first \(heddle network create\)/\1/p')"
-	network_everywhere grid a b
+	typed b "$(page_lines | sed -n 's/^node2 \(heddle network create\)/\1/p')"
+	network_everywhere web a b
 	[[ $(page_names | grep -c ping) -eq 2 ]]
 	while read -r host line <&3; do
 		# A name reaches the other host shortly after its container.

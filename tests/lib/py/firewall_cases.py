@@ -78,17 +78,17 @@ class Documented(NamedTuple):
 
 
 EXCEPTIONS = [
-    Documented(r"\w+ blockRoutedExcept: outside behind direct \w+: the open connection", "man/heddle-network.8.scd",
+    Documented(r"\w+ blockRoutedExcept: outside behind direct \w+: the open connection", "man/heddle-network-create.8.scd",
                "the host's own connections and open connections are not affected"),
     Documented(r"own (egress/allow-list|allowMode): app \w+ published \w+ relayed: the open connection survives", "docs/allow-lists.md",
                "A connection stays open if the container opened it from an address outside the network's subnets, such as a link-local"),
     Documented(r"\w+ spoofchk: (running containers do not follow|.*(forged|behind) .* after the key's removal)", "man/heddle-repair.8.scd",
                "A container keeps these until it is restarted: *ipam* with its routes, *tuning*, *linkLocal*, *names*, anti-spoofing"),
-    Documented(r"\w+ iccExcept: outside behind .* after the key's removal", "man/heddle-network.8.scd",
+    Documented(r"\w+ iccExcept: outside behind .* after the key's removal", "man/heddle-network-create.8.scd",
                "If the option is removed, a running container keeps that until it restarts"),
     Documented(r"lan iccExcept: peer app direct \w+: fails before the edit", "man/heddle-firewall.8.scd",
                "It exempts no container with the iptables backend, in a VLAN, on a bridge with other machines"),
-    Documented(r"lan (\w+/allow-list|allowMode): refused: .*heddle did not create it", "man/heddle-network.8.scd",
+    Documented(r"lan (\w+/allow-list|allowMode): refused: .*heddle did not create it", "man/heddle-network-create.8.scd",
                "See *--allow-egress* and *--allow-ingress*. The network needs a bridge that heddle creates"),
     # The rules drop this connection's packets, and only the fast path would bypass them.
     Documented(r"\w+ internal: outside behind direct \w+: the open connection keeps its conntrack entry", "docs/fastpath.md",

@@ -77,7 +77,7 @@ def needs_restart(net):
 
 
 def mtu_of(net):
-    """cluster.md, "MTU and subnets", and nat.md, "MTU"."""
+    """MTU in heddle-overlay(8), and nat.md, "MTU"."""
     row = net.row
     if row["mtu"] != OFF:
         return int(row["mtu"])
@@ -173,7 +173,7 @@ def service(cluster, net, c):
         # On its way to another host's port, a container is a client like any other, and nothing encrypts that.
         for host in cluster.up():
             if host == c.host or not cluster.is_hidden(host) and not cluster.cut:
-                # cluster.md, "MTU and subnets": br_netfilter loses IPv6 datagrams between the network's MTU and the link's.
+                # MTU in heddle-overlay(8): br_netfilter loses IPv6 datagrams between the network's MTU and the link's.
                 mtu = mtu_of(net) if f == 6 and host != c.host and any(map(cluster.has_br_netfilter, (host, c.host))) else LINK_MTU
                 yield from flows(f"inside-port v{f} {c.role}>{host}", c.place, (cluster.address(host, f), net.port),
                                  backends_of(cluster, net, host), mtu, path="mesh" if host == c.host else "other", port_host=host)

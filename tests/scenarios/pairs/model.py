@@ -5,8 +5,8 @@ Each check has a name, an expectation and a probe.  The expectation is True if t
 the manual promises neither.  Change an expectation only together with the page that it follows.  If heddle does something else, that is
 a fault, and belongs in faults.txt.
 
-Sources: heddle-network(8), heddle-attach(8), docs/names.md, docs/allow-lists.md, docs/security.md, and "Who reaches a container" in
-docs/nftables.md.
+Sources: heddle-network(8), heddle-network-create(8), heddle-network-update(8), heddle-allow-lists(7), heddle-attach(8),
+docs/names.md, docs/allow-lists.md, docs/security.md, and "Who reaches a container" in docs/nftables.md.
 """
 import ipaddress
 import itertools
@@ -86,7 +86,7 @@ class Model:
         if self.has("prefix") and self.settings["engine"] != "podman":
             yield "prefix", True, Fact("the interface's prefix", address.interface[:3], "lan")
         if self.has("link_local"):
-            # heddle-network(8): dockerd disables IPv6 on an interface without an IPv6 address.
+            # heddle-network-create(8): dockerd disables IPv6 on an interface without an IPv6 address.
             is_promised = self.settings["engine"] != "docker" or 6 in self.families
             yield "link-local", is_promised or None, Fact("having a link-local address", address.has_link_local, True)
 
@@ -100,7 +100,7 @@ class Model:
         if not self.has("gateway_ip") and aux != "router":
             return
         defaults, others = container.next_hops(self.scenario.first.subnets[family])
-        # heddle-network(8): an overlay only reserves the address, and DNS queries go to the bridge.
+        # heddle-network-create(8): an overlay only reserves the address, and DNS queries go to the bridge.
         has_router = aux == "router" and self.settings["kind"] != "overlay"
         if has_router or self.has("gateway_ip"):
             gateway = plan["router" if has_router else "gateway"]
@@ -254,7 +254,7 @@ class Model:
         from_stranger = False if self.has_ingress_list and is_alone else works and not self.has_ingress_list or None
         yield "from-stranger", from_stranger, echo(self.bed.stranger.netns, host)
         if works and self.settings["kind"] == "bridge" and not self.is_internal and self.egress == OFF:
-            # ip-masq in heddle-network(8): replies to an unmasqueraded neighbour bypass the NAT of another network's port.
+            # ip-masq in heddle-network-create(8): replies to an unmasqueraded neighbour bypass the NAT of another network's port.
             yield "from-neighbour", is_alone or self.is_masqueraded and not self.has_ingress_list or None, echo(self.peer.netns, host)
         if family == 4 and not is_bound:
             yield "at-loopback", from_host, echo(self.bed.host, "127.0.0.1")

@@ -1,0 +1,322 @@
+heddle-network-create(8)
+
+# NAME
+
+heddle-network-create - create a container network
+
+# SYNOPSIS
+
+*heddle network create* [_OPTIONS_] _NETWORK_
+
+# DESCRIPTION
+
+Creates a network and prints its ID. The network is also registered with Docker and Podman 5 under the same name. If an engine already has a
+different network with that name, the engine's network stays unchanged, and the command reports the conflict.
+
+For a cluster network, the command waits up to five seconds for the other nodes. It warns if one of them has another network of that name, or an
+outdated entry in Docker that containers still refer to. The exit status stays 0, and *heddle doctor* on that node says what to do.
+
+*heddle-network*(8) describes the drivers, the valid names, the files, and the differences from Docker.
+
+# OPTIONS
+
+Options marked with + may be repeated. Boolean options accept a value, as in *--ipv6=false*. Invalid options are rejected with Docker's error
+messages, and all subnet errors are reported together.
+
+*-d*, *--driver* _DRIVER_
+	*bridge* (the default), *macvlan* or *overlay*.
+
+*--subnet* _CIDR_ +
+	The network's subnet. A bridge network can have one subnet per address family. 0.0.0.0/LENGTH or ::/LENGTH requests any free subnet of that
+	size. A bridge network's subnet is refused if it overlaps one of the host's LANs, or contains the host's router or DNS server. This check
+	is skipped if the network adopts an existing bridge, or if you give *--force*. The drivers for Docker and Podman also accept such a
+	subnet. If the gateway is then the address of the host's router, *the host takes that address* and loses its router. heddle warns
+	of that, and so does *heddle doctor*.
+
+	Without this option, heddle picks the first free /20 in 10.48.0.0/12 or 172.16.0.0/16, and after that the first free /24 in
+	10.16.0.0/12. A subnet is free if it overlaps no other network and none of the host's routes, addresses or DNS servers. Docker and
+	Podman do not allocate from these pools by default. With *--ipv6*, heddle also picks the first free /64 of a unique local /48 that it
+	derives from the machine ID; without one, each network gets a random /48. To use other pools, list them in _/etc/heddle/pools_.
+
+	A *macvlan* network without a subnet gets its addresses from the LAN's DHCP server (*heddle-dhcp*(8)).
+
+*--force*
+	Accept a subnet that overlaps one of the host's LANs. The host can then no longer reach its neighbours in that range.
+
+*--ip-range* _CIDR_ +
+	Allocate container addresses from this part of the subnet. A container can still request any other address in the subnet.
+	On an *overlay*, each host takes one address of the range, and IPv6 has a limit: see ADDRESSES in *heddle-overlay*(8).
+
+	Several *macvlan* networks can share a LAN's subnet if each has its own range and the ranges do not overlap. These networks keep separate leases,
+	so do not request an address from another network's range.
+
+*--gateway* _IP_ +
+	The gateway address. Default: the lowest free address of *--ip-range* or, without a range, of the subnet. For a *macvlan* network, the
+	default is the host's router if the router is in the subnet.
+
+*--aux-address* _NAME=IP_ +
+	Reserve an address, so that no container gets it. If _NAME_ is DefaultGatewayIPv4 or DefaultGatewayIPv6, containers use the address as
+	their default gateway instead of the bridge; they still reach heddle's DNS server through the bridge. An *overlay* network only reserves
+	the address, because no machine on it could have it.
+
+	Each range, gateway and auxiliary address is assigned to the subnet that contains it, so the order of these options does not matter.
+
+*--ipv4*, *--ipv6*
+	Enable an address family. By default IPv4 is on and IPv6 is off. Subnets of a disabled family are ignored with a warning.
+
+*--internal*
+	Block traffic to and from the outside. Containers get no default route and no masquerading, and forwarded packets are dropped
+	(_internal_ in *heddle-firewall*(8)). The host and the containers can still reach each other, and a service's published ports still
+	work (*heddle-service*(8)). So can those of rootless containers (*heddle-users*(8)). On a bridge that has other machines, containers still reach those, and the outside through a router among
+	them; the command then warns.
+
+*--dns*, *--disable-dns*
+	Enable or disable DNS, which lets containers resolve each other by name, alias and short ID (*heddle-dnsname*(8)). *heddle names* lists
+	the names. DNS is on by default for *overlay* networks, and for *bridge* networks on which this host is the containers' gateway.
+
+	Engines add the DNS server to the container's _resolv.conf_. For an *ip netns* namespace, use *heddle attach --resolv-conf*.
+
+*--dns-servers* _IP_,...
+	Forward the containers' queries for outside names to these servers, up to eight, and never to the host's. The flag may be repeated, and
+	sets the driver option *dns-servers*.
+
+*--allow-egress* _LIST_
+	Allow the containers to connect only to these destinations, and to each other. The flag may be repeated, and sets the driver option
+	*allow-egress*. _LIST_ is *none*, *all* for no allow-list, or up to 256 entries _WHERE_[:_PORT_[-_PORT_]][/_PROTOCOL_] with commas between them.
+	_WHERE_ is an address, a CIDR, *except=*_CIDR_, *internet*, *lan*, *host*, *dev=*_INTERFACE_, *dns*, or one of up to 128 names, which may
+	begin with a wildcard label. A name opens only its addresses on the internet; *lan=*_NAME_, without a wildcard, opens those on the LAN.
+	_PROTOCOL_ is *tcp*, the default with a port, *udp*, *sctp* or *icmp*. White space also separates entries,
+	and a word that begins with *#* starts a comment up to the end of the line. See *heddle-allow-lists*(7).
+
+*--allow-ingress* _LIST_
+	Allow only these clients to connect, besides this host and the network's containers. _WHERE_ is an address, a CIDR, *except=*_CIDR_,
+	*dev=*_INTERFACE_ or *any*, and _PORT_ is the published port. The allow-list opens no unpublished port. *dev=* matches what arrives by that
+	interface, which need not exist yet; only a local network can have it. *lan* and *host* are not valid here: to allow your LAN, list
+	its subnet. With *none*, published ports still answer this host.
+
+*--attachable*
+	Has no effect, because any container may attach to any network. The value is stored, and *inspect* shows it.
+
+*--scope* _SCOPE_
+	*local* (the default): the network exists only on this host.
+
+	*global*: every cluster node has its own separate network with these settings. *netd*(8) creates the network on each node. If your hosts do not
+	run netd, run *heddle network create* on each of them. Without a running netd, the command warns that the network exists only on this
+	host; netd does not distribute it later.
+
+	*swarm*: a single overlay network, managed by netd, spans all nodes. *--driver overlay* and *--scope swarm* imply each other.
+
+*-o*, *--opt* _KEY=VALUE_ +
+	Set a driver option. See DRIVER OPTIONS.
+
+*--label* _KEY=VALUE_ +
+	Set a label, which *--filter* can match. Podman also shows it. When Podman creates a network, the label *heddle.opt.*_OPTION_ gives
+	that driver option; this command does not read it.
+
+*--config-only*
+	Create a config-only network: a template for *--config-from* that containers cannot join. It is stored in _/var/lib/heddle/networks_.
+
+*--config-from* _NETWORK_
+	Copy the address families, subnets, driver options and labels from a config-only network. You cannot also set these properties on the
+	command line.
+
+*--ipam-driver* _DRIVER_
+	Only *default* and its synonym *host-local* are accepted.
+
+*--ipam-opt*, *--ingress*
+	Refused. host-local has no options, and ingress networks are specific to Docker Swarm.
+
+# DRIVER OPTIONS
+
+Many options have two names: Docker's long name, and the short name that Podman or nerdctl uses. Unknown options are errors, and so are
+two names of one option with different values.
+
+These options ask for what heddle does anyway, and are accepted but not stored: *com.docker.network.bridge.default_bridge=false*,
+*com.docker.network.advertise_addr_nmsgs=1*, *encryption=false*, *encrypted=false* on a single host, and *icc=true* on an overlay.
+
+*com.docker.network.bridge.name*
+	The name of the bridge. If the bridge already exists, the network adopts it. Removing the network then keeps the bridge and restores
+	its sysctls (*heddle-restore-host*(8)).
+
+	_/usr/lib/systemd/network/00-heddle.network_ stops systemd-networkd from managing interfaces with heddle's default names. If you have
+	a .network file that matches all interfaces, a bridge with a custom name needs a similar exception.
+
+*com.docker.network.bridge.enable_icc*, *icc* (boolean, default true)
+	Allow traffic between the network's containers. With false, they still reach each other's published ports at the host's address.
+
+*icc-except* (local bridge; an IPv4 address, an IPv6 address, or both with a comma between them; default not set)
+	With *icc=false*, exempt the container that is given this fixed address, such as a reverse proxy. It and the other containers reach each
+	other in both families. The network needs a bridge that heddle creates, without *vlan*.
+
+	The address must be outside *--ip-range*; *create* and *update* refuse any other. If Docker or Podman creates the network with such an
+	address, no container is exempt, and *heddle doctor* warns.
+
+	All containers of the network get anti-spoofing, as with _spoofchk_ in *heddle-firewall*(8). If the option is removed, a running
+	container keeps that until it restarts.
+
+*com.docker.network.enable_ipv4*, *com.docker.network.enable_ipv6* (boolean)
+	The same as *--ipv4* and *--ipv6*. For a network that Docker creates, dockerd decides the families.
+
+*isolate* (boolean or *strict*, default true)
+	Block traffic between this network and other isolated networks, except to published ports. *strict* extends the blocking to heddle networks
+	that have *isolate=false*. A network with *icc=false* is always isolated, like Docker's bridge: there *isolate=false* has no effect
+	until an update sets *icc=true*.
+
+*com.docker.network.bridge.enable_ip_masquerade*, *ip-masq* (boolean, default true)
+	Masquerade outbound traffic. On a bridge network masquerading also covers addresses in the subnet that a container adds itself, such as a
+	keepalived VIP, provided that the packets have the container's MAC address.
+
+	Without masquerading, a container keeps its address at the published ports of other networks, too. If the server is also on the client's
+	network, it replies there and bypasses the NAT: UDP fails, and TCP may. Connect to the server's name or address instead.
+
+	An overlay without masquerading needs a route to it through some node. A machine that uses the route reaches all TCP and UDP ports of
+	the containers on other nodes, published or not. *create*, *update* and *heddle doctor* say so. See WITHOUT MASQUERADING in *heddle-overlay*(8).
+
+*block-unpublished-tcp* (overlay; boolean, default false)
+	Drop TCP connection requests from outside the network to unpublished ports, on every node, also without masquerading and where
+	*netd.conf*(5) lists the network as _unguarded_. Replies to the containers' own connections may still enter by any node. UDP stays open.
+	See WITHOUT MASQUERADING in *heddle-overlay*(8).
+
+*block-routed-except* (bridge; *none*, or up to 256 subnets with commas between them; default not set)
+	Drop new connections from outside the network to the subnets that this host routes through its containers, except to the named ones.
+	Those, and all of them without this option, are left to the host's firewall. The network's own subnets, the host's own connections and
+	open connections are not affected.
+
+*com.docker.network.host_ipv4*, *outbound_addr4*, *com.docker.network.host_ipv6*, *outbound_addr6* (an address of this host)
+	The SNAT source address for outbound traffic of that family. Default: the address of the outgoing interface. Routing is not affected.
+
+*com.docker.network.bridge.inhibit_ipv4* (boolean, default false)
+	Give the bridge no address, because another machine is the gateway. Cannot be combined with IPv6.
+
+*com.docker.network.bridge.gateway_mode_ipv4*, *com.docker.network.bridge.gateway_mode_ipv6*, *gateway_mode* (default nat)
+	*nat*: other hosts can reach only published ports, at the host's address.
+
+	*routed*: outbound traffic is not masqueraded, and published ports are also open at the container's own address. With _-p 8080:80_, a
+	client can connect to port 8080 of the host or, if it has a route, to port 80 of the container.
+
+	*nat-unprotected*: like *nat*, but hosts with a route to the subnet can reach all container ports.
+
+	*isolated*: the bridge has no address, so even the host cannot reach the containers. Requires *--internal*.
+
+	*nat* and *routed* can be set per address family. *nat-unprotected* and *isolated* apply to both families. A *routed* network that an earlier
+	release created has all ports open; see "What stays open" in _/usr/share/doc/heddle/old-releases.md_.
+
+*com.docker.network.bridge.host_binding_ipv4*, *host_binding_ipv4* (address, default all host addresses)
+	The default host address for published ports, for containers of every engine. Despite the name, the value can be an IPv6 address. 0.0.0.0
+	means all addresses of both families, as in Docker.
+	CRI-O is the exception: it publishes a pod's _hostPort_ with its own rules, at all addresses unless the pod gives a _hostIP_.
+
+*relay* (bridge and overlay; off, auto or force, default auto)
+	Controls the userspace relay heddle-ports. The relay serves clients that cannot reach a published port through DNAT, such as IPv6 clients
+	of an IPv4-only network. Relayed traffic does not pass your forward rules: *auto* stops relaying where that would bypass one, and *force*
+	does not. Without this option, Docker's single-host networks are more lenient than *auto*; see HEDDLE-PORTS in *heddle-portmap*(8).
+
+*com.docker.network.driver.mtu*, *mtu* (all drivers; 68 to 65535, or 0 for the default)
+	The MTU.
+
+*ingress_rate*, *egress_rate* (bridge and overlay; 8 kbit/s to 1,000 Gbit/s, or 0 for no limit, the default)
+	Limit the rate at which each container receives, and at which it sends (*heddle-bandwidth*(8)). The value is a number with one of the
+	decimal units *bit*, *kbit*, *mbit*, *gbit* and *tbit*, such as *10mbit* or *2.5gbit*. The burst is 25 ms of traffic, and at least
+	18,000 bytes and two packets. On a network with either option, limits that the engine requests for a container are ignored.
+
+*dns-servers* (bridge and overlay; IP addresses with commas between them, default the host's servers)
+	See *--dns-servers*. The network must have DNS.
+
+*allow-egress*, *allow-ingress* (bridge and overlay; an allow-list, default all)
+	See *--allow-egress* and *--allow-ingress*. The network needs a bridge that heddle creates, with a gateway address and without *vlan*.
+	Without DNS, an egress allow-list must have *dns* or *internet*, and no names.
+
+*allow-mode* (bridge and overlay; enforce or audit, default enforce)
+	With *audit* the allow-lists block nothing. In both modes, *inspect* shows the member _AllowLists_: _Mode_, _Egress_ and _Ingress_; _Refused_,
+	the connections and lookups on this host that the allow-lists do not allow, each with _Container_, _Direction_, _Name_, _Address_, _Port_,
+	_Protocol_ and the _Entry_ that would allow it; and _SuggestedEgress_ and _SuggestedIngress_, the allow-lists with those entries added.
+	A connection to a listed name whose address has expired has _Expired_ set to true, and no entry.
+	One that an *except=* entry refuses, before or after the DNAT of a published port, has that entry as _Exception_.
+	_Incomplete_ has the reasons why the suggested allow-lists are cut short, which are also printed as warnings. In audit mode, a cluster
+	network always has one: the suggestions cover only this host. All this is read from the
+	network's log (see LOG in *heddle-allow-lists*(7)), from the time when the network got its allow-lists or last entered audit mode. Where there is no log, the kernel keeps
+	up to 1,024 TCP and UDP connections per direction and family, for a day or until a flush, and _Container_ is whichever has the address now.
+	Without an allow-list, *audit* records nothing, and gets a warning.
+
+*fastpath* (bridge and overlay; true, false or force, default false)
+	Let established connections bypass the bridge and the firewall rules (_fastpath_ in *heddle-firewall*(8)). A cluster network does not
+	accept *force*. For an overlay, each node's *netd.conf*(5) sets the default, and can raise *true* to *force*.
+
+*com.docker.network.container_iface_prefix* (all drivers; up to 12 characters, default eth)
+	The prefix for the interface names that *heddle attach* and *connect* choose, and for those of Docker's containers: _lan_ gives lan0,
+	lan1 and so on. Other engines choose their own interface names.
+
+*ports* (*docker* or *heddle*, default docker)
+	Selects who allocates the published ports of Docker containers. heddle forwards the traffic with either value. With *docker*, the ports appear
+	in *docker port*, but a container that publishes ports gets an unused second interface on docker_gwbridge. That interface is down.
+	On a network with _host_binding_ipv4_, heddle allocates ports with a fixed number unless you give *docker* explicitly.
+
+*list_exposed* (all drivers; true, false or auto, default auto)
+	Whether Docker lists the ports that a container exposes but does not publish. Such a container then gets the unused interface, too. *auto*
+	lists them while a container on the network has a Traefik label but no port label, unless *ports* is *heddle*. Give all of a
+	container's networks the same value.
+
+*link_local* (bridge and overlay; boolean, default false)
+	Give containers an IPv6 link-local address even if the network has no IPv6. On an IPv6 network containers always have one.
+	It has no effect on Docker's containers, because dockerd disables IPv6 on an interface without an IPv6 address. From Docker 27 on, give the
+	container's endpoint the driver option _com.docker.network.endpoint.sysctls=net.ipv6.conf.IFNAME.disable_ipv6=0_ instead.
+
+*vlan* (1 to 4094)
+	The VLAN ID of the containers' bridge ports. Networks with different VLANs can share a bridge (_com.docker.network.bridge.name_).
+	Requires a kernel with CONFIG_BRIDGE_VLAN_FILTERING.
+
+*encrypted*, *secure* (overlay; boolean, default false)
+	Encrypt container traffic between hosts with WireGuard. *-o encrypted* needs no value. Every host needs WireGuard in the kernel or
+	wireguard-go, and must accept UDP ports 51840 and 51841. The setting cannot be changed after the network is created.
+
+*com.docker.network.driver.overlay.vxlanid_list*, *vni* (overlay; 1 to 16777215, default a free one)
+	The VXLAN network identifier (VNI).
+
+*multicast* (overlay; boolean, default false)
+	Replicate the containers' broadcast and multicast traffic to every host.
+
+	By default, an overlay carries no multicast or broadcast packets between hosts. If your software finds its peers by a multicast group, by mDNS or by
+	broadcast, create the network with *-o multicast=true*. Each such packet is then copied to every host of the network. *network update* cannot change
+	the option.
+
+*pin* (overlay; boolean, default true)
+	Enable anti-spoofing: a container can send only from its own MAC and IP addresses.
+
+*parent* (macvlan)
+	The parent interface on the host. Default: the interface that has the default route when a container is attached.
+
+	A name such as *eth0.50* means VLAN 50 on eth0. If that interface is missing, for example after a reboot, heddle creates it for the
+	first container. heddle deletes the VLAN interface when the last network that uses it is removed.
+
+*macvlan_mode*, *mode* (macvlan; *bridge*, *private*, *vepa* or *passthru*, default bridge)
+	The macvlan mode. See *heddle-macvlan*(8).
+
+*host-access* (macvlan with scope local; _ADDRESS_[,_ADDRESS6_], default none)
+	Let this host and the network's containers reach each other. Give an unused address of the subnet for each family that needs it. IPAM
+	reserves these addresses, and containers reach the host only at them. *Containers can then reach every service of the host* that listens
+	on all addresses, unless the host's firewall blocks it. The LAN cannot use the addresses, and without *host-access-forward* nothing is
+	forwarded through them, so they lead to no published port. See HOST ACCESS in *heddle-macvlan*(8).
+
+	Suppose that the parent is on another LAN or VLAN than the host, and that the host's other containers reach this network's containers through
+	a router. *host-access* ends that traffic, because the host then routes it directly, and forwards none of it without *host-access-forward*.
+
+	The option needs the mode *bridge*, and one subnet in the address's family, so it excludes DHCP. It is refused if an address is in use,
+	if the parent is not an Ethernet interface, is a macvlan or ipvlan, or is a port of a bridge, bond or VRF, and if the host already routes
+	into the subnet through a macvlan of your own. If Docker's own IPAM serves the network, choose addresses outside its *--ip-range*, or
+	reserve them with *--aux-address* when Docker creates the network. Otherwise *update* warns, as does the driver's log at creation. While a
+	container or another machine has an address, host access is withdrawn, and containers start without it.
+
+*host-access-forward* (macvlan with *host-access*; boolean, default false)
+	Let the network's containers reach, at the *host-access* addresses, the ports that are published at all of the host's addresses. Ingress
+	allow-lists see the container's address. Also let this host's bridge containers reach the network's containers, within their egress allow-lists and
+	unless their network is internal; their source is the *host-access* address. Nothing is forwarded for other machines. These packets
+	use the interface hv-_ID_, so firewall rules of your own that name the parent do not match them. Docker's and Podman's own bridges are
+	served only under their default names.
+
+# EXIT STATUS
+
+0 on success; 1 on failure, with the reason on stderr; 125 on a usage error.
+
+# SEE ALSO
+
+*heddle*(8), *heddle-network*(8), *heddle-network-update*(8), *heddle-allow-lists*(7), *heddle-bridge*(8), *heddle-macvlan*(8), *heddle-overlay*(8)

@@ -54,6 +54,8 @@ as_uplink() {
 
 # The host is the gateway of the bridge's machines, and has its uplink elsewhere.
 as_gateway() {
+	# Otherwise the watcher stops the host from routing for the machines, a second after its start.
+	in_ns host sysctl -qw net.ipv4.ip_forward=1
 	in_ns host ip -batch - <<-END
 		address flush dev wan0
 		address add 192.0.2.1/24 dev wan0

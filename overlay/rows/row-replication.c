@@ -706,7 +706,11 @@ bool rows_own_are_recovered(const struct rows *rows, const struct network_id *ne
 
 bool rows_has_deferred_writes(const struct rows *rows)
 {
-	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++)
+	/* Most writers of cluster-wide rows wait for the recovery by themselves. */
+	if (rows->networks[0].is_recovering_own_rows &&
+	    rows_member_count(rows, &rows->networks[0].id) > 1)
+		return true;
+	for (unsigned int i = 1; i <= ROWS_NETWORKS; i++)
 		if (rows->networks[i].deferred_changes &&
 		    rows_member_count(rows, &rows->networks[i].id) > 1)
 			return true;

@@ -511,8 +511,11 @@ request() {
 	# The store's timer may add a transaction before theirs, and one after it.
 	(($(netd_metric a heddle_netd_store_commits_total) - commits <= 3))
 
-	# With nothing pending, theirs is usually the first write to fail.  If one of netd's own precedes full1, netd refuses that ADD at once.
-	wait_for not netd_counted a heddle_netd_store_waiting_changes 1
+	# netd saves the new containers' rows a second later.  Its recovery from a failed write takes as long, so nothing is due after that.
+	container_new a refused
+	with_fault a fdatasync error=ENOSPC not cni_adds a warp refused
+	[[ $output == *"No space left"* ]] || fail "$output"
+	wait_for not netd_counted a heddle_netd_store_trouble 1
 	CNI_ARGS='IgnoreUnknown=1;IP=10.77.0.99' queue_adds full1
 	with_fault a fdatasync error=ENOSPC finish_adds
 	wait_for not netd_counted a heddle_netd_store_trouble 1
@@ -521,8 +524,7 @@ request() {
 	((FAILED_ADDS == 2))
 	for name in full{1..3}; do
 		result=$(<"$BATS_TEST_TMPDIR/$name.result")
-		[[ $result == *"reserve addresses for container $name-a: "*"No space left"* ||
-			($name == full1 && $result == *"is not writable (No space left"*) ]] || fail "$result"
+		[[ $result == *"reserve addresses for container $name-a: "*"No space left"* ]] || fail "$result"
 		not in_container a "$name" ip link show dev eth0
 		has_no_endpoint a "$name"
 	done

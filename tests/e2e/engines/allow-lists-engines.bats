@@ -164,7 +164,7 @@ compare_with_model() {
 	[[ $(print_fixes) == 'docker restart app' ]]
 	docker b restart --time 0 app
 	not has_spare b app
-	[[ $(heddle b doctor --json) != *"can bypass the"* ]]
+	heddle b doctor --json | jq_true 'all(.finding | contains("can bypass the") | not)'
 	heddle b repair
 	wait_for has_applied
 }

@@ -31,43 +31,28 @@ server = socket.socket(socket.AF_UNIX); server.bind("/run/silent.sock"); server.
 end_silence() { show_api && daemon_stop a silence; }
 answers() { [[ $(lookup "$1" "$2" A "${4:-udp}") == "$3" ]]; }
 
-# resolves_late NAME ADDRESS PREPARE ARGUMENT…: calls PREPARE, and then docker with the arguments.  Queries by UDP and TCP wait until
-# the driver reads the name, and delay no other query, not even for a wildcard.
-# They wait for 4 s at most, and the driver may poll only once a second.  So a busy machine that hides the API for 3 s tries again.
+# resolves_late NAME ADDRESS: queries by UDP and TCP wait until the driver reads the name, and delay no other query, not even for a wildcard
 resolves_late() {
-	local transport clients begin hidden_s answers
-	for _ in {1..5}; do
-		$3
-		hide_api
-		begin=$SECONDS clients=()
-		hidden_docker "${@:4}"
-		for transport in udp tcp; do
-			lookup client "$1" A $transport >"$BATS_TEST_TMPDIR/$transport" 3>&- 4>&- &
-			clients+=($!)
-		done
-		resolves client known 10.7.1.5
-		resolves client any.wild.example 10.7.1.4
-		show_api
-		hidden_s=$((SECONDS - begin))
-		wait "${clients[@]}"
-		answers="udp: $(<"$BATS_TEST_TMPDIR/udp"), tcp: $(<"$BATS_TEST_TMPDIR/tcp")"
-		[[ $answers != "udp: NOERROR $2, tcp: NOERROR $2" ]] || return 0
-		((hidden_s >= 3)) || break
-	done
-	fail "$answers"
+	diff - <(at client "$PY_DIR/late-name.py" "/proc/${HOST_PIDS[a]}/root" closed "$1" known any.wild.example) <<-END
+		known: NOERROR 10.7.1.5
+		any.wild.example: NOERROR 10.7.1.4
+		udp: NOERROR $2
+		tcp: NOERROR $2
+	END
 }
 
 @test "under an egress list, the first query for a neighbour's alias is answered after its start and after a connect" {
 	run_on a proxy closed --ip 10.7.1.4 --network-alias '*.wild.example'
 	wait_for resolves client any.wild.example 10.7.1.4
-	create_web() {
-		docker a rm --force web
-		docker a create --name web --network closed --ip 10.7.1.6 --network-alias started bb
-	}
-	resolves_late started 10.7.1.6 create_web start web
+	docker a create --name web --network closed --ip 10.7.1.6 --network-alias started bb
+	hide_api
+	hidden_docker start web
+	resolves_late started 10.7.1.6
 
-	disconnect_web() { docker a network disconnect closed web; }
-	resolves_late connected 10.7.1.7 disconnect_web network connect --ip 10.7.1.7 --alias connected closed web
+	docker a network disconnect closed web
+	hide_api
+	hidden_docker network connect --ip 10.7.1.7 --alias connected closed web
+	resolves_late connected 10.7.1.7
 }
 
 @test "the wait for a neighbour's names ends, even if they never come" {

@@ -218,4 +218,5 @@ def lookup(name, kind, *options):
     print(ask_once(name, kind, options))
 
 
-{"serve": serve, "ask": ask, "lookup": lookup}[sys.argv[1]](*sys.argv[2:])
+if __name__ == "__main__":
+    {"serve": serve, "ask": ask, "lookup": lookup}[sys.argv[1]](*sys.argv[2:])

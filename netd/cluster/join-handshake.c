@@ -455,11 +455,12 @@ static void join_initiator_on_closed(void *ctx, struct conn *conn, int error)
 		r = err_advise(&e, r, ": ", "give one that only the other host has");
 	} else if (error && conn_is_open(conn)) {
 		r = err_sys(&e, error, "handshake");
-	} else if (error == ETIMEDOUT || error == ECONNREFUSED) {
-		/* The most common cause is a firewall. */
+	} else if (error == ETIMEDOUT || error == ECONNREFUSED || error == EHOSTUNREACH ||
+		   error == EACCES) {
+		/* The most common cause is a firewall; firewalld gives the last two. */
 		r = err_msg(&e, error,
-			    "connect: %s: is that host in a cluster, does netd run there, and do "
-			    "firewalls let TCP and UDP %u through?",
+			    "connect: %s: is that host up and in a cluster, does netd run there, "
+			    "and do firewalls let TCP and UDP %u through?",
 			    strerror(error), conn_peer_address(conn)->port);
 	} else if (error) {
 		r = err_sys(&e, error, "connect");

@@ -40,7 +40,7 @@ send() { on_host "$1" python3 "$PY_DIR/netd.py" send "$(host_ip a)" "$NETD_PORT"
 	# Change one character: to A, or to B if it is an A.
 	if [[ $token == *join-1-A* ]]; then damaged=${token/join-1-A/join-1-B}; else damaged=${token/join-1-?/join-1-A}; fi
 	join_fails b "$damaged" "" "join token"
-	join_fails b "$token" "$(host_ip c)" "Connection refused: is that host in a cluster"
+	join_fails b "$token" "$(host_ip c)" "Connection refused: is that host up and in a cluster"
 	# Meanwhile the token is not visible in the process list.
 	netd_run b join "$token" 10.99.0.200 2>"$BATS_TEST_TMPDIR/said" &
 	hides_token() { pgrep -f '/netd .* join x{40,} 10.99.0.200$' && ! pgrep -f "$token"; }

@@ -152,7 +152,8 @@ static int cmd_cluster_init(const struct host_conf *host_conf, struct command_li
 		return r;
 	r = netd_request_send(host_conf, "cluster.init",
 			      name ? json_pack("{s:s, s:b}", "name", name, "tunnel", tunnel)
-				   : json_pack("{s:b}", "tunnel", tunnel),
+				   : json_pack("{s:o*, s:b}", "hostName", netd_join_get_host_name(),
+					       "tunnel", tunnel),
 			      NETD_REQUEST_MS, &node, e);
 	if (r < 0)
 		return r;

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/utsname.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -154,10 +155,18 @@ static int warn_of_path_fault(const char *netd_socket_path, struct err *e)
 	return 0;
 }
 
+json_t *netd_join_get_host_name(void)
+{
+	struct utsname host;
+
+	return uname(&host) == 0 ? json_string(host.nodename) : NULL;
+}
+
 int netd_join_cluster(const char *netd_socket_path, const char *token, json_t *addresses,
 		      const char *name, struct err *e)
 {
-	AUTO_JSON json_t *params = json_pack("{s:s, s:O}", "token", token, "addresses", addresses);
+	AUTO_JSON json_t *params = json_pack("{s:s, s:O, s:o*}", "token", token, "addresses",
+					     addresses, "hostName", netd_join_get_host_name());
 	AUTO(netd_closep) struct netd *netd = NULL;
 	int r;
 

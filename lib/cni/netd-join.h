@@ -16,11 +16,14 @@ struct err;
  */
 int netd_join_read_token(char *arg, char ret[NETD_JOIN_TOKEN_SIZE], struct err *e);
 
+/* Return: a new value for the parameter hostName; NULL if the host name is not UTF-8. */
+json_t *netd_join_get_host_name(void);
+
 /**
  * netd_join_cluster() - make a running netd join, and wait until the node can be used
  * @netd_socket_path:	as for netd_connect()
  * @addresses:	of members, as "ADDRESS" or "ADDRESS:PORT"; borrowed
- * @name:	for this node; NULL: the one that netd is configured with
+ * @name:	for this node; NULL: the name in netd.conf, or else the host name
  *
  * Waits up to 30 s for a path to another node, and up to 30 s for the cluster's networks.
  *

@@ -33,10 +33,28 @@ static bool refuse_if_joining(const struct cluster *c, struct control_call *call
 	return true;
 }
 
+/*
+ * Set @ret to the node name that the request gives or implies, or to NULL for the configured one.
+ * The client sends the host name because netd cannot see it change: its unit has ProtectHostname=yes.
+ */
+static int parse_node_name(const struct cluster *c, const struct jnode *params, char **ret,
+			   struct err *e)
+{
+	const char *name = NULL, *host = "";
+	int r = jn_get_str(params, "name", &name, e);
+
+	if (r == 0)
+		r = jn_get_str(params, "hostName", &host, e);
+	if (r == 0)
+		*ret = name ? xstrdup(name) : config_derive_node_name(&c->daemon->config, host);
+
+	return r;
+}
+
 static void handle_cluster_init(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct cluster *c = ctx;
-	const char *name = c->daemon->config.name;
+	AUTO_FREE char *name = NULL;
 	uint8_t key[CLUSTER_KEY_LEN];
 	bool has_key_param = false, uses_tunnel = false;
 	struct err e = { 0 };
@@ -44,7 +62,7 @@ static void handle_cluster_init(void *ctx, struct control_call *call, const stru
 
 	if (refuse_if_joining(c, call))
 		return;
-	r = jn_get_str(params, "name", &name, &e);
+	r = parse_node_name(c, params, &name, &e);
 	if (r == 0)
 		r = cluster_parse_key_param(params, "key", key, &has_key_param, &e);
 	if (r == 0)
@@ -52,7 +70,8 @@ static void handle_cluster_init(void *ctx, struct control_call *call, const stru
 	if (r == 0 && uses_tunnel)
 		r = tunnel_check_wireguard_support(&e);
 	if (r == 0)
-		r = node_state_create_cluster(c->daemon->store, &c->daemon->self, name,
+		r = node_state_create_cluster(c->daemon->store, &c->daemon->self,
+					      name ?: c->daemon->config.name,
 					      has_key_param ? key : NULL, uses_tunnel, &e);
 	sodium_memzero(key, sizeof(key));
 	if (r < 0) {
@@ -102,14 +121,15 @@ static void handle_cluster_join(void *ctx, struct control_call *call, const stru
 {
 	struct cluster *c = ctx;
 	struct config_addrs addrs = { 0 };
-	const char *text = "", *name = NULL;
+	AUTO_FREE char *name = NULL;
+	const char *text = "";
 	struct token token;
 	struct err e = { 0 };
 
 	if (refuse_if_joining(c, call))
 		return;
 	if (jn_get_str(params, "token", &text, &e) < 0 ||
-	    jn_get_str(params, "name", &name, &e) < 0 ||
+	    parse_node_name(c, params, &name, &e) < 0 ||
 	    parse_join_addresses(params, &addrs, &e) < 0 ||
 	    token_parse(text, (uint64_t)time(NULL), &token, &e) < 0 ||
 	    node_state_save_pending_join(c->daemon->store, &c->daemon->self, text, &addrs, name,

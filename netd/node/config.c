@@ -585,14 +585,11 @@ static bool config_is_name_char(char c)
  * The default node name: the short host name in lower case.  Invalid characters become '-', or are
  * dropped at either end.
  */
-static void default_node_name(const struct config *, char ret[VALUE_SIZE])
+static void convert_host_name(const char *host, char ret[VALUE_SIZE])
 {
-	char host[VALUE_SIZE] = "";
 	size_t len = 0;
 
-	(void)gethostname(host, sizeof(host) - 1);
-	host[strcspn(host, ".")] = '\0';
-	for (const char *s = host; *s; s++) {
+	for (const char *s = host; *s && *s != '.' && len < VALUE_SIZE - 1; s++) {
 		char lower = *s >= 'A' && *s <= 'Z' ? (char)(*s - 'A' + 'a') : *s;
 
 		if (config_is_name_char(lower) || len > 0)
@@ -601,6 +598,14 @@ static void default_node_name(const struct config *, char ret[VALUE_SIZE])
 	while (len > 0 && ret[len - 1] == '-')
 		len--;
 	ret[len] = '\0';
+}
+
+static void default_node_name(const struct config *, char ret[VALUE_SIZE])
+{
+	char host[VALUE_SIZE] = "";
+
+	(void)gethostname(host, sizeof(host) - 1);
+	convert_host_name(host, ret);
 }
 
 static void default_listen_addrs(const struct config *, char ret[VALUE_SIZE])
@@ -652,6 +657,18 @@ static const struct config_key keys[CONFIG_KEYS] = {
 	{ KEY("encrypt", encrypt, encrypt_all), "asked", .is_reloadable = true },
 };
 /* clang-format on */
+
+char *config_derive_node_name(const struct config *c, const char *host_name)
+{
+	char name[VALUE_SIZE];
+
+	for (size_t i = 0; i < CONFIG_KEYS; i++)
+		if (keys[i].read == config_read_name && c->line_numbers[i])
+			return NULL;
+	convert_host_name(host_name, name);
+
+	return certificate_name_is_valid(name) ? xstrdup(name) : NULL;
+}
 
 /* ---- lines ------------------------------------------------------------------------ */
 

@@ -154,6 +154,9 @@ size_t config_list_changes(const struct config *current, const struct config *ne
  */
 void config_reload(struct config *current, struct config *next, char *ret, size_t len);
 
+/* Return: a new string, the node name for @host_name; NULL if it is invalid, or the file sets one. */
+char *config_derive_node_name(const struct config *c, const char *host_name);
+
 /* Whether this host stays joined to @network even without local containers on it. */
 bool config_stays_in_network(const struct config *c, const char *network);
 

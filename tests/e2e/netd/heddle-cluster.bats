@@ -147,3 +147,35 @@ pty.spawn(sys.argv[2:], read)' "$1" nsenter --target "${HOST_PIDS[$2]}" --mount 
 	heddle a network create --scope swarm web
 	[[ $(heddle a network ls --filter name=web --format '{{.Encrypted}}') == true ]]
 }
+
+# renamed HOST HOST-NAME ARGUMENT…: run heddle under a host name that the running netd does not see
+renamed() { on_host "$1" unshare --uts sh -ec 'echo "$0" >/proc/sys/kernel/hostname; exec "$@"' "$2" "$HEDDLE" "${@:3}"; }
+
+@test "a node gets the present host name, unless --name or netd.conf gives one, and a member keeps its name" {
+	local host
+	host_start a b c d
+	for host in a b c; do on_host "$host" touch /run/netd.conf; done
+	netd_start a b c d
+	renamed a Web_1.example.org cluster init
+	renamed b web2 cluster join "$(token_create a)" "$(host_ip a)"
+	renamed c web3 cluster join --name chosen "$(token_create a)" "$(host_ip a)"
+	renamed d web4 cluster join "$(token_create a)" "$(host_ip a)"
+	fails_with 'in a cluster already, as "web2"' renamed b other cluster join "$(token_create a)" "$(host_ip a)"
+	netd_stop a
+	netd_start a
+	has_all_names() { [[ $(nodes a | xargs) == 'chosen alive d alive web-1 alive web2 alive' ]]; }
+	wait_for has_all_names
+}
+
+@test "a join that a firewall rejects as prohibited names the ports to open" {
+	local address
+	cluster_start a
+	host_start b
+	netd_start b
+	on_host a nft "table inet wall { chain in { type filter hook input priority 0; tcp dport $NETD_PORT reject with icmpx admin-prohibited; }; }"
+	for address in "$(host_ip a)" "$(host_ip6 a)"; do
+		fails_with "do firewalls let TCP and UDP $NETD_PORT through?" heddle b cluster join "$(token_create a)" "$address"
+	done
+	on_host a nft insert rule inet wall in tcp dport "$NETD_PORT" accept
+	heddle b cluster join "$(token_create a)" "$(host_ip a)"
+}

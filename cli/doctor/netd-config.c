@@ -34,7 +34,7 @@ void doctor_report_netd_config_changes(struct doctor *d)
 				      ? ". The file does not exist, which selects the defaults"
 				      : "";
 	bool is_reloadable = true;
-	const json_t *change;
+	const json_t *change, *entry;
 	char keys[512] = "";
 	size_t i;
 
@@ -48,6 +48,9 @@ void doctor_report_netd_config_changes(struct doctor *d)
 		doctor_report(d, CAUSE_NETD_CONF_NEEDS_RELOAD, file, keys, missing);
 	else if (*keys)
 		doctor_report(d, CAUSE_NETD_CONF_NEEDS_RESTART, file, keys, missing);
+	json_array_foreach(json_object_get(result, "unknownNetworks"), i, entry)
+		doctor_report(d, CAUSE_NETD_CONF_UNKNOWN_NETWORK, json_text(entry, "key"),
+			      json_text(entry, "name"), file);
 }
 
 static bool has_encrypt_changed(const json_t *result)

@@ -12,7 +12,7 @@ struct doctor;
 struct host_conf;
 struct network;
 
-/* Note the keys whose values netd has not applied, or that netd cannot load the file. */
+/* Note a file that netd cannot load, keys that it has not applied, and names that match no network. */
 void doctor_report_netd_config_changes(struct doctor *d);
 
 /* Warn if the new network @net is an overlay that may have missed a change of the key encrypt. */

@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# An edit of netd.conf that netd has not applied: doctor's notes, and the warning of network create.  netd-systemd.bats runs the
-# commands that they suggest.
+# An edit of netd.conf that netd has not applied, or that names no network: doctor's notes, and the warning of network create.
+# netd-systemd.bats runs the commands that they suggest.
 #
 # covers: cli/doctor/netd-config.* netd/daemon.c netd/node/config.*
 
@@ -126,4 +126,25 @@ is_encrypted() { [[ $(heddle a network ls --filter "name=^$1\$" --format '{{.Enc
 	netd_configure a
 	reload
 	will_reach a one "$(host_ip b)"
+}
+
+@test "doctor notes a name in always-in or unguarded that no overlay has, until it is corrected or created" {
+	unknown() { heddle a doctor --json | jq -r '.[] | select(.finding | test("no overlay of that name")) | "\(.severity): \(.finding)"'; }
+	netd_configure a 'always-in = web, backnd' 'unguarded = later'
+	cluster_found a
+	wait_for netd_is_up a
+	create -d overlay web
+	create -d overlay backend
+	diff - <(unknown) <<-EOF
+		note: netd's setting always-in names backnd, but the cluster has no overlay of that name
+		note: netd's setting unguarded names later, but the cluster has no overlay of that name
+	EOF
+
+	netd_configure a 'always-in = web, backend' 'unguarded = later'
+	netd_stop a
+	netd_start a
+	wait_for netd_is_up a
+	[[ $(unknown) == *'names later'* && $(unknown) != *always-in* ]]
+	create -d overlay later
+	[[ -z $(unknown) ]]
 }

@@ -137,6 +137,17 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	fails_with "all subnets of the cluster's pools are in use" heddle a network create --scope swarm rot
 }
 
+@test "a global macvlan on the nodes' LAN is refused, and the advised local one works" {
+	local lan=(-d macvlan -o parent=eth0 --subnet 10.99.0.0/24 --gateway 10.99.0.254)
+	cluster_start a
+	host_start neighbour
+	fails_with 'create the macvlan on each host without --scope' heddle a network create --scope global "${lan[@]}" lan
+	heddle a network create "${lan[@]}" --ip-range 10.99.0.192/28 lan
+	on_host a ip netns add c1
+	heddle a attach --network lan c1
+	wait_for on_host a ip netns exec c1 ping -c 1 -W 1 "$(host_ip neighbour)"
+}
+
 @test "a failed create returns its subnet to the pool" {
 	host_start a
 	netd_configure a "default-pools = 10.88.0.0/24 size 24"

@@ -24,9 +24,7 @@ static int report_address_conflict(const struct ip_addr *addr, struct err *e, co
 
 	(void)err_cni(e, CNI_E_CONFIG, "ipam: %s is the address of %s", ip_str(addr, text), holder);
 
-	return err_advise(
-		e, -EADDRINUSE, ": ",
-		"exclude it from the range (rangeStart, rangeEnd), or request another address");
+	return -EADDRINUSE;
 }
 
 static bool result_has_address(const struct cni_result *res, const struct ip_addr *addr)

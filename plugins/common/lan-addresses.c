@@ -110,8 +110,17 @@ int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e)
 		if (r == 0)
 			return 0;
 		(void)ipam_del(call->rq, NULL);
-		if (r != -EADDRINUSE || i == CONFLICT_RETRIES || ip_equal(&current, &first))
+		if (r != -EADDRINUSE)
 			return r;
+		/* The same address twice in a row is a fixed one, or the only free one. */
+		if (i == 1 && ip_equal(&current, &first))
+			return err_advise(e, r, ": ",
+					  "if another container has it, stop that one first; "
+					  "otherwise use another address");
+		if (i == CONFLICT_RETRIES || ip_equal(&current, &first))
+			return err_advise(e, r, ": ",
+					  "exclude it from the range (rangeStart, rangeEnd), or "
+					  "request another address");
 		first = i == 0 ? current : first;
 		cni_result_clear(call->add_result);
 		r = ipam_add(call->rq, NULL, call->add_result, 0, e);

@@ -288,6 +288,7 @@ One that *scale* started has no predecessor, and heddle cannot tell whether it w
 	With *stop-first*, an old task is stopped before the new one starts, and is started again if the new one fails, unless it ran with *--rm*.
 	If the engine lacks the image, heddle pulls it before the first stop; with *--pull never* it fails instead.
 	The default is *start-first*. The option is required if the command has a writable volume, a host port or a fixed address.
+	A new task that keeps the address of an old one needs *stop-first*.
 	If *stop-first* replaces a service's only task, that task keeps getting connections while it drains, so a short *--timeout* is enough.
 
 *--start-timeout* _SECONDS_

@@ -263,6 +263,19 @@ force_deploys_moved_tag() {
 	[[ $status -ne 0 && $output == *'not found'* ]]
 }
 
+@test "for a fixed address, the only order that is offered is stop-first, which works" {
+	need_dockerd
+	ENGINE=docker
+	cluster_with_engine a -- a
+	local command=(docker run --ip 10.64.0.7 bb sh -c)
+	service a create --detach --network web -p 8080:80 --replicas 1 shop -- "${command[@]}" "$(server one)"
+	run service a update shop -- docker run -v data:/data --ip 10.64.0.7 bb
+	[[ $status -ne 0 && $output == *'a fixed address'*'choose --order stop-first'* && $output != *start-first* ]] || fail "$output"
+	fails_with 'or --order start-first' service a update shop -- docker run -v data:/data bb
+	service a update --order stop-first shop -- "${command[@]}" "$(server two)"
+	wait_for answers_are two
+}
+
 @test "an update that fails deletes no stopped task, and one that succeeds replaces it" {
 	need_dockerd
 	ENGINE=docker

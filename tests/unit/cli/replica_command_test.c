@@ -127,6 +127,7 @@ static void resources_that_two_tasks_cannot_share_are_found(void **state)
 		{ "docker run --init -p80:80 image", "a host port" },
 		{ "docker run --publish=80:80 image", "a host port" },
 		{ "docker run --ip 10.1.0.5 image", "a fixed address" },
+		{ "docker run -v data:/data --ip 10.1.0.5 image", "a fixed address" },
 		{ "podman run --network back:ip=10.1.0.5 image", "a fixed address" },
 		{ "podman run --network back image", "" },
 	};

@@ -181,9 +181,11 @@ static bool blame_network_policy(struct why *w, const char *verb, const char *tr
 	return why_blame(w, CAUSE_POLICY, verb, traffic, *text ? text : d->chain);
 }
 
-/* dockerd rewrites its table, so the fix is never a rule in it. */
-static bool blame_docker_table(struct why *w, const char *verb, const char *traffic)
+/* The fix is never a rule: it would open the isolation of @engine, which also rewrites its chains. */
+static bool blame_engine_rule(struct why *w, const char *engine, const char *verb,
+			      const char *traffic)
 {
+	const struct trace_drop *d = &w->probe_packet.drop;
 	const struct inventory_container *server =
 		w->server.is_container ? inventory_get_container(w, w->server.name) : NULL;
 	const struct inventory_container *client = why_get_client_container(w);
@@ -191,9 +193,9 @@ static bool blame_docker_table(struct why *w, const char *verb, const char *traf
 				     ? inventory_find_shared_network(client, server)
 				     : NULL;
 
-	if (shared)
+	if (shared && is_docker_chain(d->table, d->chain))
 		return why_blame(w, CAUSE_ICC_OFF, shared);
-	return why_blame(w, CAUSE_RULE_OF_DOCKER_TABLE, verb, traffic, w->probe_packet.drop.chain);
+	return why_blame(w, CAUSE_RULE_OF_ENGINE, engine, verb, traffic, d->chain, d->table);
 }
 
 /* The policy of iptables' FORWARD on a host with Docker.  Return: whether that has dropped the probe. */
@@ -272,12 +274,10 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 		return blame_ufw(w, verb);
 	if (diagnose_docker_policy(w, traffic, fix))
 		return true;
-	if (strcmp(d->table, DOCKER_TABLE) == 0)
-		return blame_docker_table(w, verb, traffic);
-	if (engine && is_unpublished_port_from_outside(w))
+	if (engine && strcmp(d->table, DOCKER_TABLE) != 0 && is_unpublished_port_from_outside(w))
 		return blame_unpublished_port(w, engine);
 	if (engine)
-		return why_blame(w, CAUSE_RULE_OF_PROGRAM, fix, engine, verb, traffic, d->chain);
+		return blame_engine_rule(w, engine, verb, traffic);
 	for (size_t i = 0; i < ARRAY_SIZE(owners); i++) {
 		const struct fix_traits traits = { owners[i].fix ? FIX_ADVICE : FIX_COMMAND };
 

@@ -58,6 +58,28 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 	[[ -z $(findings docker-rules) ]]
 }
 
+@test "no advice opens the isolation of Docker's iptables backend" {
+	docker_host a
+	docker a network create --subnet 172.30.1.0/24 -o com.docker.network.bridge.enable_icc=false front
+	docker a network create --subnet 172.30.2.0/24 back
+	run_on a web front --stop-signal KILL
+	run_on a admin front --stop-signal KILL
+	run_on a db back --stop-signal KILL
+	track web admin db
+	listen admin 80
+	listen db 80
+	# No engine lists a floating address.
+	at db ip address add 172.30.2.77/24 dev eth0
+	says web 172.30.2.77:80 'a rule of Docker drops the packet in chain DOCKER'
+	[[ $output == *"Put the client on the server's network"* && $output != *iptables* ]] || fail "$output"
+	# The rule for enable_icc needs br_netfilter, and earlier releases put it into FORWARD itself.
+	if [[ -e /proc/sys/net/bridge ]] && (($(docker_major a) >= 28)); then
+		says web admin:80 'it was created with enable_icc=false'
+	fi
+	docker a network connect back web
+	wait_for connects web 172.30.2.77 80
+}
+
 @test "Docker's bridge is taken apart, and its rules are flushed" {
 	local port pid
 	docker_host a

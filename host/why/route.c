@@ -147,11 +147,15 @@ bool diagnose_forwarding_route(struct why *w)
 	if (!why_probe_was_seen_in(p, w->host_netns) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return false;
 	index = route_find_connected_link(nl, &p->src, NULL);
+	if (index <= 0 && w->is_published_port)
+		index = w->outside_client.in_ifindex;
 	if (index <= 0 || !if_indextoname((unsigned int)index, device))
 		return false;
-	r = route_lookup_input(nl, index, &p->src, &p->dst, NULL);
-	if (r == -EHOSTUNREACH && sysctl_equals("0", "net/%s/conf/%s/forwarding", family, device))
+	/* A published port's address is local, and only the one after DNAT needs forwarding. */
+	if (sysctl_equals("0", "net/%s/conf/%s/forwarding", family, device) &&
+	    route_lookup_input(nl, index, &p->src, &w->dnat_ip, NULL) == -EHOSTUNREACH)
 		return why_blame(w, CAUSE_LINK_FORWARDS_NOTHING, device, family);
+	r = route_lookup_input(nl, index, &p->src, &p->dst, NULL);
 	if (r == -ENETUNREACH)
 		return diagnose_missing_host_route(w);
 	/* -EXDEV can also mean rp_filter, which is diagnosed by its counter. */

@@ -422,6 +422,10 @@ broken() {
 	mv "$CACHE_DIR/results" "$CACHE_DIR/lost"
 	broken host "sysctl -qw net.ipv4.conf.$bridge.forwarding=0" 'a 192.0.2.1:80' "this host does not forward packets from $bridge"
 	mv "$CACHE_DIR/lost" "$CACHE_DIR/results"
+	broken host 'sysctl -qw net.ipv4.conf.up0.forwarding=0' 'outside 192.0.2.10:8080' 'this host does not forward packets from up0'
+	# A client behind the router is on no subnet of the host.
+	broken host 'ip route add 203.0.113.0/24 via 192.0.2.1; sysctl -qw net.ipv4.conf.up0.forwarding=0' '203.0.113.5 192.0.2.10:8080' \
+		'this host does not forward packets from up0'
 	broken host 'iptables -t mangle -A PREROUTING -s 10.1.0.2 -j TTL --ttl-set 1' 'a 192.0.2.1:80' 'expires at 10.1.0.1: there is a routing loop' 'iptables -t mangle -F PREROUTING'
 	broken host 'ip link set up0 down' 'a 192.0.2.1:80' 'this host has no route to 192.0.2.1: its interface up0 is down'
 }

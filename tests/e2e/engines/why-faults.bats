@@ -359,6 +359,18 @@ fault_docker_policy_for_podman() {
 	works plain "$ROUTER:80"
 }
 
+# No engine lists a floating address.
+fault_podman_isolates_floating_address() {
+	sh_a 'podman network create --subnet 172.29.1.0/24 -o isolate=true left; podman network create --subnet 172.29.2.0/24 -o isolate=true right'
+	start podman one --network left
+	start podman two --network right
+	nsenter --target "$(pid_of two)" --net ip address add 172.29.2.77/24 dev eth0
+	says 1 'one 172.29.2.77:80' 'a rule of Podman drops the packet'
+	[[ $fix == "Put the client on the server's network"* ]]
+	sh_a 'podman network connect right one'
+	works one 172.29.2.77:80
+}
+
 fault_unknown() {
 	local pid
 	pid=$(pid_of shop-db-1)
@@ -509,7 +521,8 @@ one_host_up() {
 	one_host_up
 	try_faults podman_stopped crashed service_on_engine_network default_bridge podman_default_network network_modes no_network \
 		container_settings namesakes two_networks docker_to_podman_internal no_name_server dns_option published_on_internal port_of_other_container \
-		accepts_and_closes macvlan_from_bridge engine_networks_apart docker_policy_for_podman podman_flushed_rules
+		accepts_and_closes macvlan_from_bridge engine_networks_apart docker_policy_for_podman podman_isolates_floating_address \
+		podman_flushed_rules
 }
 
 @test "heddle why diagnoses faults with ufw" {

@@ -260,3 +260,14 @@ untrace_driver() { kill "$TRACER" && { wait "$TRACER" || :; }; }
 	has_link_local() { [[ $(at app ip -6 address show dev eth0) == *fe80::* ]]; }
 	wait_for has_link_local
 }
+
+@test "dockerd: a network can join the predefined network bridge, with either IPAM driver" {
+	need_dockerd
+	docker_host a
+	network_new a joined -o network=bridge --ipam-driver heddle --ipam-opt network=bridge
+	network_new a own-ipam -o network=bridge --subnet 10.87.0.0/16 --ip-range 10.87.9.0/24 --gateway 10.87.0.1
+	run_on a first joined
+	run_on a second own-ipam
+	docker_pings a first "$(docker_ip a second own-ipam)"
+	docker_pings a second 10.87.0.1
+}

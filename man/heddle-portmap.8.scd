@@ -50,6 +50,10 @@ otherwise bypass the NAT:
 - the container itself
 - clients on the same bridge, unless br_netfilter is enabled
 
+For this, the plugin needs the host interface that leads to the container. That is normally the first host interface in the result. If another
+project's plugin has given the container a veth, and names at most one host interface, the plugin uses the interface of the connected route
+to the container. That covers a port of a switch such as Open vSwitch.
+
 ## Port conflicts
 
 A host port belongs to one container. ADD fails and names the other container in these cases:

@@ -789,6 +789,17 @@ int dnat_remove_surplus(struct nl *nl, const struct publish *p, struct err *e)
 	return surplus_elements_remove(nl, &owned, element_filter_by_owner(p->owner), e);
 }
 
+bool dnat_find_host_ifname(struct nl *nl, const struct owner *owner, char ret[IFNAMSIZ])
+{
+	AUTO(owned_elements_clear) struct owned_elements found = { 0 };
+
+	(void)owned_elements_find(nl, published, element_filter_by_owner(owner), &found, NULL);
+	if (found.count > 0)
+		memcpy(ret, found.list->key.bytes + found.list->key.len - IFNAMSIZ, IFNAMSIZ);
+
+	return found.count > 0;
+}
+
 bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p)
 {
 	static const struct nft_set *const counted[] = { TWINS(port),

@@ -1254,6 +1254,67 @@ all_of_them() {
 	assert_unpublished
 }
 
+# ---- after another project's plugin ---------------------------------------------
+
+# switch_add: c1 and c2 are on ports of the switch gw0, which c1's result in $prev does not name
+switch_add() {
+	local n
+	in_ns host sh -ec 'ip link add gw0 up type bridge; ip address add 10.76.0.254/24 dev gw0; sysctl -qw net.ipv4.ip_forward=1'
+	br_netfilter 0
+	for n in 2 1; do
+		pair_add "c$n" eth0 "10.76.0.$n/24"
+		in_ns host ip link set "hc$n-eth0" master gw0
+		in_ns "c$n" ip route add default via 10.76.0.254
+	done
+	ports_serve c1 80
+}
+
+@test "behind a switch port, neighbours, the container and 127.0.0.1 reach a port, and DEL needs no route" {
+	local filter ports client
+	switch_add
+	ports=$(port_mapping 8080 80)
+	for filter in '.backend = "iptables"' . '.prevResult |= (del(.interfaces[0]) | .ips[0].interface = 0)'; do
+		add c1 "$ports" "$filter"
+		assert_ok
+		assert_answer "c1 80 $OUTSIDE4" outside tcp "$WAN4" 8080
+		for client in c1 c2; do assert_answer 'c1 80 10.76.0.254' "$client" tcp "$WAN4" 8080; done
+		assert_answer 'c1 80 10.76.0.254' host tcp 127.0.0.1 8080
+		cni CHECK portmap "$(publishing "$ports" "$filter")" c1 c1 eth0
+		assert_silent
+		in_ns host ip link set gw0 down
+		cni DEL portmap "$(publishing "$ports" "$filter")" c1 c1 eth0
+		assert_silent
+		assert_unpublished
+		in_ns host ip link set gw0 up
+		assert_closed outside tcp "$WAN4" 8080
+	done
+}
+
+@test "CHECK and DEL accept elements that name the switch port, as those of 2.7.0 do" {
+	local ports
+	switch_add
+	ports=$(port_mapping 8080 80)
+	in_ns host ip link set gw0 down
+	add c1 "$ports"
+	assert_ok
+	[[ $(published) == *hc1-eth0* ]] || fail "$(published)"
+	in_ns host ip link set gw0 up
+	cni CHECK portmap "$(publishing "$ports")" c1 c1 eth0
+	assert_silent
+	cni DEL portmap "$(publishing "$ports")" c1 c1 eth0
+	assert_silent
+	assert_unpublished
+}
+
+@test "the uplink behind another project's macvlan gets no route_localnet" {
+	in_ns host ip link add link wan0 name eth0 netns "$(netns_name c1)" type macvlan
+	prev=$(jq -nc --arg sandbox "$(netns_path c1)" \
+		'{cniVersion: "1.1.0", interfaces: [{name: "eth0", sandbox: $sandbox}], ips: [{address: "203.0.113.9/24", interface: 0}]}')
+	add c1 "$(port_mapping 8080 80)"
+	assert_ok
+	[[ $(in_ns host sysctl -n net.ipv4.conf.wan0.route_localnet) == 0 ]]
+}
+
 @test "DEL of a whole conflist leaves nothing" {
 	prev=
 	chain_add portmap c1 c1 eth0

@@ -38,6 +38,8 @@ _containers.conf_ sets (*heddle-install*(8)). Then pass *--podman-conf-dir* to e
 
 *-o metric=*_N_, *-o no_default_route=true*
 	Control the containers' default routes. The default metric is 100 in both families. Among equal metrics, the network that was connected last is preferred.
+	When a container starts, Podman connects its networks in random order, so the route can differ at each start. For a network from
+	*heddle network create*, which has no option _metric_, set the default route's _priority_ in _ipam.routes_ of its conflist. The lowest value wins.
 
 *-o network=*_NAME_
 	Refer to the existing heddle network _NAME_. Labels are the only other setting allowed. Podman's entry stays if _NAME_ is removed.
@@ -135,7 +137,7 @@ Podman 4 runs the CNI plugins instead of this driver.
 
 - On a network from *podman network create*, *--ip* must be inside *--ip-range*.
 - Podman 4.3.1 accepts a _cniVersion_ up to 1.0.0, and does not list networks whose plugin is missing.
-- A container on two networks uses the default route of the one that was connected last. Its ports are published on a non-internal one.
+- A container on two networks uses the default route of the one that was connected last; at a start, that order is random. Its ports are published on a non-internal one.
 - Podman never calls CHECK or GC; *heddle check* and *heddle gc* do.
 - Rootless Podman runs the plugins in the user's own network namespace, and reads _~/.config/cni/net.d_. It needs *slirp4netns*, *newuidmap*
   and _/dev/net/tun_.

@@ -314,6 +314,16 @@ heddle's accept rule goes after all conditional rules, so DOCKER-USER and Kubern
 more rules are appended later, the next ADD moves heddle's rule behind them. A chain has only one copy of heddle's rule, and DEL leaves it
 in place. If the rule is deleted, containers are cut off until the next ADD.
 
+A dockerd that starts later sets the policy DROP if forwarding has heddle's value 2. While it has that value, and _/usr/bin/dockerd_,
+_/usr/sbin/dockerd_ or _/var/lib/docker_ exists, ADD therefore adds the rule to FORWARD in advance. If that fails, ADD only warns.
+*Containers then bypass rules that you append to FORWARD*, until the next ADD or *heddle repair*; rules that you insert apply at once.
+*heddle restore-host* deletes the rule, and leaves the empty chain. Any rule in FORWARD turns off _fastpath_ true, so a network with that
+value does not add the rule in advance.
+
+Docker 27 and earlier protect unpublished ports only by the policy, so heddle does not mark packets to Docker's bridges. A bridge that Docker creates
+later is open to heddle's containers until the next ADD or repair. Of the bridges that dockerd recreates at its start, that affects only those
+with custom names.
+
 If INPUT drops by default, ADD inserts the accept rule for the mark there too, for both IPv4 and IPv6. In INPUT, only the containers' DNS
 queries, pings and IPv6 neighbour discovery carry the mark, so all other ports of the host stay closed. If this rule cannot be added, ADD
 warns on standard error and the container still starts.

@@ -141,7 +141,7 @@ A sysctl is restored only if it still has heddle's value and its previous value 
 	These filters add and remove VXLAN headers, and exist only if fastpath is enabled. Deleted when the network is removed.
 
 *iptables, FORWARD and INPUT: -m mark --mark 0x2000000/0x2000000 -j ACCEPT*
-	heddle adds this rule only to a chain that drops by default. heddle never changes the policy of a chain. Deleted by *restore-host*.
+	heddle adds this rule to a chain that drops by default, and to FORWARD if a later dockerd would make it drop. heddle never changes the policy of a chain. Deleted by *restore-host*.
 
 ; end of the generated part
 

@@ -62,4 +62,4 @@ RULE("ip rule: to the addresses inside the cluster's WireGuard tunnel lookup mai
 RULE("tc: the filters heddle-fastpath on an overlay's uplink, and their clsact", WITH_NETWORK,
      "These filters add and remove VXLAN headers, and exist only if fastpath is enabled.")
 RULE("iptables, FORWARD and INPUT: -m mark --mark 0x2000000/0x2000000 -j ACCEPT", WITH_PACKAGE,
-     "heddle adds this rule only to a chain that drops by default. heddle never changes the policy of a chain.")
+     "heddle adds this rule to a chain that drops by default, and to FORWARD if a later dockerd would make it drop. heddle never changes the policy of a chain.")

@@ -13,10 +13,14 @@
 #include <sys/socket.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/base/err.h"
+#include "lib/base/subprocess.h"
+#include "lib/docker/dockerd-store.h"
 #include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/forwarding.h"
 
 /* ---- Docker's rules ---------------------------------------------------------- */
 
@@ -48,6 +52,7 @@ struct docker_bridges {
 	const struct nft_set *set;
 	struct owned_elements wanted; /* in Docker's rules; sorted by name */
 	struct owned_elements stale;  /* only in our set */
+	bool is_in_advance;	      /* without Docker's rules, its database decides */
 };
 
 static void docker_bridges_clear(struct docker_bridges *bridges)
@@ -74,6 +79,20 @@ static int collect_docker_bridge(const struct nft_dumped_rule *rule, void *data)
 	return 0;
 }
 
+/* The default names of the bridges that dockerd creates when it starts. */
+static void list_expected_bridges(struct docker_bridges *bridges)
+{
+	AUTO(engine_network_list_freep)
+	struct engine_network_list *networks = dockerd_store_read_networks();
+	char name[IFNAMSIZ];
+
+	owned_elements_append(&bridges->wanted, bridges->set, DOCKER_DEFAULT_BRIDGE);
+	engine_network_foreach(networks, network) {
+		snprintf(name, sizeof(name), HASHED_BRIDGE_PREFIX "%.12s", network->id);
+		owned_elements_append(&bridges->wanted, bridges->set, name);
+	}
+}
+
 static int list_docker_bridges(struct nl *nl, uint8_t family, struct docker_bridges *bridges,
 			       struct err *e)
 {
@@ -87,6 +106,8 @@ static int list_docker_bridges(struct nl *nl, uint8_t family, struct docker_brid
 
 	if (r > 0)
 		r = nft_each_rule(nl, &forward, collect_docker_bridge, bridges, e);
+	else if (r == 0 && bridges->is_in_advance)
+		list_expected_bridges(bridges);
 	if (owned->count > 0)
 		qsort(owned->list, owned->count, sizeof(*owned->list), compare_bridge_names);
 
@@ -143,9 +164,9 @@ static int diff_docker_bridges(struct nl *nl, uint8_t family, struct docker_brid
 }
 
 /* Return: 0; -ERESTART or -EINTR to retry; or another errno. */
-static int try_sync_docker_bridges(struct nl *nl, uint8_t family, struct err *e)
+static int try_sync_docker_bridges(struct nl *nl, uint8_t family, bool in_advance, struct err *e)
 {
-	AUTO(docker_bridges_clear) struct docker_bridges bridges = { 0 };
+	AUTO(docker_bridges_clear) struct docker_bridges bridges = { .is_in_advance = in_advance };
 	struct ruleset_state state = { 0 };
 	struct nft_batch b;
 	uint32_t genid;
@@ -177,11 +198,33 @@ int docker_bridges_sync(struct nl *nl, uint8_t family, struct err *e)
 	int r = -ERESTART, tries = 0;
 
 	while (nft_should_retry(&r, &tries, e))
-		r = try_sync_docker_bridges(nl, family, e);
+		r = try_sync_docker_bridges(nl, family, false, e);
 
 	if (r < 0)
 		return err_wrap(e, r, "update the set of Docker's bridges");
 	return 0;
+}
+
+int docker_prepare_for_start(struct nl *nl, uint8_t family, struct err *e)
+{
+	static const char *const argv[] = { "iptables-restore", "--version", NULL };
+	AUTO(subprocess_result_clear) struct subprocess_result version = { 0 };
+	struct coexist c = { .nl = nl, .family = family, .chain = "FORWARD", .expects_drop = true };
+	int r, tries = 0;
+
+	if (!forwarding_is_by_heddle(family))
+		return 0;
+	r = ruleset_get_mark(nl, 0, &c.mark, e);
+	if (r == 0)
+		r = coexist_mark_rule_is_current(&c, e);
+	/* iptables-legacy would get a rule that we can neither see nor remove. */
+	if (r != 0 || subprocess_run(argv, "", &version, NULL) < 0 ||
+	    !strstr(version.output, "nf_tables"))
+		return r < 0 ? r : 0;
+	for (r = -ERESTART; nft_should_retry(&r, &tries, e);)
+		r = try_sync_docker_bridges(nl, family, true, e);
+
+	return r < 0 ? r : coexist_add_mark_rule(&c, e);
 }
 
 /* As diff_docker_bridges(), but -ERESTART if a difference may stem from a commit between its dumps. */

@@ -304,6 +304,7 @@ int coexist_find_default_drop(struct nl *nl, const struct nft_chain *chain, uint
 		r = END_OPEN;
 	if (r < 0)
 		return r;
+	w.view.reaches_policy = r == END_OPEN;
 	w.view.drops_by_default = r == END_DROP || (r == END_OPEN && state.policy == NF_DROP);
 	if (!*w.view.wanted_chain)
 		set_mark_rule_position(&w.view, chain->name, 1);
@@ -318,8 +319,11 @@ static int inspect_filter_chain(const struct coexist *c, struct coexist_view *re
 {
 	const struct nft_table table = { .family = c->family, .name = "filter" };
 	const struct nft_chain chain = { .table = &table, .name = c->chain };
+	const int r = coexist_find_default_drop(c->nl, &chain, c->mark, ret, e);
 
-	return coexist_find_default_drop(c->nl, &chain, c->mark, ret, e);
+	if (r == 0 && c->expects_drop && ret->reaches_policy)
+		ret->drops_by_default = true;
+	return r;
 }
 
 static bool is_mark_rule_missing(const struct coexist_view *view)

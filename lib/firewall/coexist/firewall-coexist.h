@@ -40,14 +40,15 @@ struct coexist {
 	const char *chain;     /* "FORWARD" or "INPUT" */
 	uint32_t mark;	       /* one bit */
 	bool is_lenient_check; /* an engine's CHECK, see cni_check_is_strict() */
+	bool expects_drop;     /* act as if the policy were DROP already */
 };
 
 /**
  * coexist_add_mark_rule() - make sure that another tool's chain accepts our mark
  *
- * A chain that drops nothing by default is left alone.  If other tools' rules are
- * behind ours, ours is moved behind them.  If a rule that drops all packets was put
- * above ours, ours stays.
+ * A chain that drops nothing by default is left alone, unless @c->expects_drop.  If other
+ * tools' rules are behind ours, ours is moved behind them.  If a rule that drops all
+ * packets was put above ours, ours stays.
  *
  * Return: 0; -ENOENT if the rule is missing and the iptables program too;
  * -EAGAIN with CNI_E_AGAIN; -EIO with the program's message; or another errno.
@@ -70,6 +71,7 @@ int coexist_check_mark_rule(const struct coexist *c, struct err *e);
 
 struct coexist_view {
 	bool drops_by_default;	    /* by default: by its policy or by a catch-all rule */
+	bool reaches_policy;	    /* no rule accepts or drops all packets */
 	bool has_mark_rule;	    /* our rule exists */
 	bool is_mark_rule_in_place; /* no other rule is between ours and the default verdict */
 	/* our rule belongs at @wanted_position of @wanted_chain */
@@ -104,6 +106,9 @@ int coexist_find_default_drop(struct nl *nl, const struct nft_chain *chain, uint
  * The bridges are read from the rules `-A FORWARD -o docker0 -j DOCKER`, and stored in the sets
  * foreign4 and foreign6 of table inet heddle.  Each ADD reconciles them, and netd does when FORWARD
  * changes.  Without such rules the sets are not read.
+ *
+ * While forwarding_is_by_heddle(), a starting dockerd sets the policy to DROP.  To survive that, FORWARD
+ * can get our rule in advance.  The sets first get the bridges that dockerd is going to create.
  */
 
 /**
@@ -115,6 +120,9 @@ int coexist_find_default_drop(struct nl *nl, const struct nft_chain *chain, uint
  * another errno.
  */
 int docker_bridges_sync(struct nl *nl, uint8_t family, struct err *e);
+
+/* Add our rule in advance, as described above; our table must exist.  Return: as coexist_add_mark_rule(). */
+int docker_prepare_for_start(struct nl *nl, uint8_t family, struct err *e);
 
 /* Return: 1 if docker_bridges_sync() has nothing to do; 0; -EAGAIN with CNI_E_AGAIN; or another errno. */
 int docker_bridges_are_synced(struct nl *nl, uint8_t family, struct err *e);

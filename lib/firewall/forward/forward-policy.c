@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <linux/netlink.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -529,6 +530,20 @@ static int for_each_address_family(struct nl *nl, const struct forward_policy *p
 	return r;
 }
 
+/* Updates the set of Docker's bridges, and prepares for a later dockerd unless that would end the fast path. */
+static int coexist_with_docker(struct nl *nl, const struct forward_policy *policy, struct err *e)
+{
+	struct err why = { 0 };
+
+	if (policy->fastpath != FASTPATH_ENABLED &&
+	    (access("/var/lib/docker", F_OK) == 0 || access("/usr/bin/dockerd", X_OK) == 0 ||
+	     access("/usr/sbin/dockerd", X_OK) == 0) &&
+	    for_each_address_family(nl, policy, docker_prepare_for_start, &why) < 0)
+		fprintf(stderr, "firewall: a later dockerd may cut containers off: %s\n", why.msg);
+
+	return for_each_address_family(nl, policy, docker_bridges_sync, e);
+}
+
 /* Refuses settings that could not be enforced. */
 static int validate_forward_policy(const struct forward_policy *policy, struct err *e)
 {
@@ -589,7 +604,7 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 	if (r == 0 && nftables && policy->extra_elements_are_drift)
 		r = remove_surplus_elements(nl, policy, e);
 	if (r == 0 && nftables)
-		r = for_each_address_family(nl, policy, docker_bridges_sync, e);
+		r = coexist_with_docker(nl, policy, e);
 	/* A failed REPAIR must not lift the restrictions of a running container. */
 	if (r < 0 && nftables && !policy->extra_elements_are_drift && !policy->is_add_only_repair)
 		(void)delete_forward_elements(nl, policy, NULL);
@@ -926,7 +941,7 @@ int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *
 	if (batch->forward && r == 0)
 		r = remove_obsolete_bridge_elements(nl, batch->forward, e);
 	if (batch->forward && r == 0)
-		r = for_each_address_family(nl, batch->forward, docker_bridges_sync, e);
+		r = coexist_with_docker(nl, batch->forward, e);
 
 	return r < 0 ? r : 1;
 }

@@ -3,7 +3,7 @@
 #
 # docker-data-root - the driver finds dockerd's files with and without userns-remap, and doctor notes the ports that it misses otherwise
 #
-# covers: lib/docker/dockerd-data-root.* cli/doctor/docker-missing-ports.*
+# covers: lib/docker/dockerd-data-root.* cli/doctor/docker-missing-ports.* lib/firewall/coexist/docker-bridges.c
 
 # shellcheck disable=SC2154 # set by the library
 load ../../lib/cluster
@@ -83,4 +83,29 @@ has_closed_ports() { [[ $(docker_findings) == *"note: the published ports of Doc
 	dockerd_stop a
 	dockerd_start a --data-root /var/lib/other
 	wait_for has_no_findings
+}
+
+@test "without the watcher, a container survives a later dockerd, and reaches no closed port of Docker's containers" {
+	dockerd_host a
+	docker a network create --subnet 10.7.1.0/24 shop
+	dockerd_stop a
+	# As after a boot.
+	on_host a nft flush ruleset
+	on_host a sysctl -qw net.ipv4.ip_forward=0
+	heddle a network create --subnet 10.7.2.0/24 web
+	container_attach a early --network web
+	track_namespace early a early
+	listen b 80
+
+	dockerd_start a
+	[[ $(on_host a iptables -S FORWARD) == '-P FORWARD DROP'* ]]
+	wait_for connects early "$(host_ip b)" 80
+	run_tracked closed shop
+	listen closed 80
+	wait_for connects a "$(docker_ip a closed shop)" 80
+	not connects early "$(docker_ip a closed shop)" 80
+
+	heddle a detach early
+	heddle a restore-host
+	[[ $(on_host a iptables -S FORWARD) != *--mark* ]]
 }

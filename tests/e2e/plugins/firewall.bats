@@ -626,6 +626,75 @@ docker_forward_20() {
 	[[ $(mark_rules) == "0 0" ]] || fail "rules: $(mark_rules)"
 }
 
+# with_stopped_docker: the plugins see a data root with one network, whose bridge is br-0123456789ab
+with_stopped_docker() {
+	local files=$BATS_TEST_TMPDIR/lib/docker/network/files
+	mkdir -p "$files"
+	echo '{"addrSpace":"","id":"0123456789abcdef","name":"shop"}' >"$files/local-kv.db"
+	PLUGIN_IN=(unshare --mount --propagation private sh -ec 'mount --bind "$0" /var/lib; exec "$@"' "$BATS_TEST_TMPDIR/lib")
+	in_ns host sysctl -qw net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0
+}
+
+@test "FORWARD: a later dockerd cuts no container off, and its own containers' ports stay closed" {
+	with_stopped_docker
+	in_ns host ip6tables -A FORWARD -d 2001:db8::2 -s fd00:74:2::/64 -j DROP
+	firewall_attach c1 a
+	firewall_attach c3 b
+	[[ $(mark_rules) == "1 1" ]] || fail "rules: $(mark_rules)"
+	cannot_reach c3 2001:db8::2
+	firewall_check c1 a
+	assert_silent
+
+	foreign_add
+	in_ns host iptables -P FORWARD DROP
+	in_ns host ip6tables -P FORWARD DROP
+	in_ns host iptables -I FORWARD -i docker0 -j ACCEPT
+	in_ns host iptables -I FORWARD -i br-0123456789ab -j ACCEPT
+	assert_sees_outside c1
+	cannot_reach c1 172.17.0.2
+	in_ns host sh -ec 'ip link set docker0 down; ip link set docker0 name br-0123456789ab up'
+	wait_for reaches foreign 172.17.0.1
+	cannot_reach c1 172.17.0.2
+	in_ns host iptables -P FORWARD ACCEPT
+	reaches c1 172.17.0.2
+}
+
+@test "FORWARD gets no rule in advance where it would be useless or do harm" {
+	with_stopped_docker
+	firewall_join c1 a
+
+	# The rule would turn the fast path off.
+	keys[a]='.fastpath = true'
+	firewall_admit c1 a
+	assert_ok
+	[[ $(mark_rules) == "0 0" ]] || fail "with the fast path: $(mark_rules)"
+	firewall_leave c1 a
+
+	# dockerd leaves the policy of IPv4 alone, and no packet reaches that of IPv6.
+	keys[a]=.
+	in_ns host sysctl -qw net.ipv4.ip_forward=1
+	in_ns host ip6tables -A FORWARD -j ACCEPT
+	firewall_admit c1 a
+	assert_ok
+	[[ $(mark_rules) == "0 0" ]] || fail "rules: $(mark_rules)"
+}
+
+@test "the rule in advance leaves iptables-legacy alone, and its failure is only a warning" {
+	local bin=$BATS_TEST_TMPDIR/bin
+	with_stopped_docker
+	mkdir "$bin"
+	ln -s "$(command -v iptables-legacy-restore)" "$bin/iptables-restore"
+	PATH=$bin:$PATH firewall_attach c1 a
+	[[ -z $(in_ns host cat /proc/net/ip_tables_names) && -z $errout ]] || fail "legacy tables, or a warning: $errout"
+
+	rm "$bin/iptables-restore"
+	printf '#!/bin/sh\n[ "$1" = --version ] && echo "v1.8.9 (nf_tables)"\n' >"$bin/iptables-restore"
+	chmod +x "$bin/iptables-restore"
+	PATH=$bin:$PATH firewall_attach c2 a
+	[[ $errout == *'a later dockerd may cut containers off'* ]] || fail "no warning: $errout"
+	assert_sees_outside c2
+}
+
 @test "the admin chain comes first, and survives a reload of heddle's rules" {
 	firewall_attach c1 a
 	in_ns host nft add rule inet heddle admin ip daddr 203.0.113.2 drop

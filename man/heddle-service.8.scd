@@ -20,9 +20,9 @@ heddle-service - load-balance connections across the containers of a cluster
 
 ```
 heddle network create --driver overlay web
-heddle service create --network web -p 8080:80 hello-world   # once, on any host
-podman run -d --network web:alias=hello-world IMAGE          # a task, on any host
-heddle attach --network web --alias hello-world c1           # another one
+heddle service create --network web -p 8080:80 hello-world     # once, on any host
+podman run -d --network web --network-alias hello-world IMAGE  # a task, on any host
+heddle attach --network web --alias hello-world c1             # another one
 heddle service ps hello-world
 ```
 

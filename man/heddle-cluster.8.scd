@@ -119,7 +119,8 @@ standard output is a terminal.
 	VERSION is that of the node's netd, or *unknown* if that netd or this host's is too old to tell.
 
 *node inspect*
-	Show a node and the ranges of addresses, VNIs and subnets that it allocates from.
+	Show a node and the ranges of addresses, VNIs and subnets that it allocates from. VNIs and subnets are numbered from 0 within
+	*vni-range* and the pools (*netd.conf*(5)), so by default 0 to 65535 stands for the VNIs 65536 to 131071.
 
 *node drain*
 	Prepare this node for maintenance. Its tasks get no new service connections, and the command waits for the open ones. After *-t*

@@ -147,7 +147,8 @@ container, so a service has no *--health-cmd*. netd's log on the task's host say
 
 # SCALE
 
-*service scale* starts or stops tasks on this host until the given number is running here. Each host is scaled separately.
+*service scale* sets the number of tasks that heddle runs on this host. Each host is scaled separately. Tasks that you have started yourself are
+neither counted nor stopped.
 
 ```
 heddle service create --network web --replicas 3 hello-world -- podman run IMAGE
@@ -304,7 +305,7 @@ the container has received no UDP packet for 3 seconds. You can then stop the co
 task left, the drained container still gets the service's new connections. A UDP client that sends continuously stays with the container.
 It moves to another task when the container exits, or just before *scale*, a rolling update or a draining engine stops it.
 
-After *heddle install --drain*, Podman, Docker and containerd drain a container automatically before they stop it; see
+After *heddle install --engine* _ENGINE_ *--drain --write*, Podman, Docker and containerd drain a container automatically before they stop it; see
 *heddle-install*(8). *heddle detach --drain* drains a network namespace before detaching it, and *heddle node drain* all tasks of a host.
 
 *-t*, *--timeout* _SECONDS_

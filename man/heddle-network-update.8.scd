@@ -11,7 +11,8 @@ heddle-network-update - change a network while its containers run
 # DESCRIPTION
 
 Changes a network while its containers run. Prints each change, and the containers that need a restart to follow it. The command needs the
-same permissions as *create* (*heddle-network-create*(8)), and validates in the same way. It accepts networks that *create* or heddle's driver for Docker or Podman
+same permissions as *create* (*heddle-network-create*(8)), and validates in the same way. _NETWORK_ is a name, an ID or an ID prefix.
+The command accepts networks that *create* or heddle's driver for Docker or Podman
 made, and refuses other tools' conflists, the predefined networks and config-only networks.
 
 These settings apply to running containers at once: *--internal*, labels, and the driver options *mtu*, *icc*, *icc-except*, *ip-masq*, *outbound_addr4*,

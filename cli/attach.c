@@ -261,7 +261,10 @@ static int reject_root_only_options(const struct attach_request *rq,
 		return err_msg(e, EPERM, "--force: only root can publish ports that are in use");
 	if (rq->resolv.is_requested) {
 		r = err_msg(e, EPERM, "only root can write to /etc/netns");
-		return err_advise(e, r, ": ", "leave out --resolv-conf and the --dns options");
+		r = err_advise(
+			e, r, ": ",
+			"run heddle as root, or leave out --resolv-conf and the --dns options");
+		return err_set_reason(e, r, ERR_NEEDS_ROOT);
 	}
 
 	return 0;

@@ -369,12 +369,10 @@ int command_network_log(const struct host_conf *host_conf, struct command_line *
 	int lookup_result, r;
 
 	parse_log_options(line, &v);
-	if (geteuid() != 0) {
-		r = err_msg(e, EACCES,
-			    "only root can read a network's log, which has the names that "
-			    "containers look up");
-		return err_advise(e, r, ": ", "use sudo");
-	}
+	if (geteuid() != 0)
+		return err_msg(e, EACCES,
+			       "only root can read a network's log, which has the names that "
+			       "containers look up");
 	docker_ids_wait_for_network(host_conf, line->argv[0]);
 	r = store_load(host_conf, NULL, &s, e);
 	if (r < 0)

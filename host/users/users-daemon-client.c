@@ -52,9 +52,9 @@ static int send_users_daemon_request(const char *text, int netns, json_t **ret, 
 	if (fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof(to)) < 0) {
 		if (errno == ENOENT || errno == ECONNREFUSED)
 			return err_msg(e, errno,
-				       "this needs root, or heddle-users, which is not running: "
-				       "the administrator can start it with systemctl enable "
-				       "--now heddle-users.socket");
+				       "this needs root: use sudo. For rootless containers, the "
+				       "administrator can start heddle-users with systemctl "
+				       "enable --now heddle-users.socket");
 		return err_sys(e, errno, "connect to heddle-users at " USERS_SOCKET);
 	}
 	if (netns >= 0) {

@@ -28,8 +28,8 @@ bool users_daemon_is_available(void);
  * @netns: descriptor to pass with the request; -1: none
  * @ret: the result, owned by the caller; may be NULL
  *
- * Return: 0; -ENOENT or -ECONNREFUSED if heddle-users is not running, with advice for the
- * administrator; or the errno of the server's error.
+ * Return: 0; -ENOENT or -ECONNREFUSED if heddle-users is not running, with advice for the user
+ * and the administrator; or the errno of the server's error.
  */
 int users_daemon_call(const char *method, json_t *params, int netns, json_t **ret, struct err *e);
 

@@ -28,8 +28,9 @@ int authorize_user_for_network(const struct caller *c, const struct store *store
 	*ret = store_network_by_name(store, name);
 	if (r == 0 || !*ret)
 		return err_msg(e, EPERM,
-			       "%s may not use network %s, or it does not exist: the administrator "
-			       "can allow it with the line \"%s %s\" in %s",
+			       "%s may not use network %s, or it does not exist: use sudo. For "
+			       "rootless containers, the administrator can allow it with the "
+			       "line \"%s %s\" in %s",
 			       c->name, name, c->name, name, USERS_ACL_FILE);
 
 	return 0;
@@ -46,7 +47,8 @@ int authorize_user_for_any_network(const struct caller *c, const struct store *s
 			return 0;
 
 	return err_msg(e, EPERM,
-		       "no network of this host is shared with %s: the administrator can share one "
-		       "with a line \"%s NETWORK\" in %s",
+		       "no network of this host is shared with %s: use sudo. For rootless "
+		       "containers, the administrator can share one with a "
+		       "line \"%s NETWORK\" in %s",
 		       c->name, c->name, USERS_ACL_FILE);
 }

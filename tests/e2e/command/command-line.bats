@@ -217,7 +217,7 @@ zsh_completes() {
 	((n > 5))
 }
 
-@test "without root, rm and repair ask for it and say nothing else" {
+@test "without root, rm, repair and log ask for it and say nothing else" {
 	as_nobody() { capture in_ns host setpriv --reuid 65534 --regid 65534 --clear-groups "$BATS_TEST_TMPDIR/heddle" "${HEDDLE_CMD[@]:1}" "$@"; }
 	heddle_ok network create web
 	netns_add c1
@@ -228,6 +228,8 @@ zsh_completes() {
 	[[ $status -eq 1 && $errout == *'as root'* && $errout != *netd* ]] || fail "rm"
 	as_nobody repair
 	[[ $status -eq 1 && $errout == *'as root'* && -z $out ]] || fail "repair"
+	as_nobody network log web
+	[[ $status -eq 1 && $errout == *'containers look up: run heddle as root' ]] || fail "log"
 }
 
 @test "command aliases match Docker's" {

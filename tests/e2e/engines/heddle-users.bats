@@ -245,9 +245,9 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	run as carl heddle network ls
 	[[ $status -eq 0 && $output == *'a line "carl NETWORK" in /etc/heddle/users'*web*false* ]]
 	run -1 as carl heddle ps
-	[[ $output == *'a line "carl NETWORK" in /etc/heddle/users'* ]]
+	[[ $output == *': use sudo. For rootless containers, '*'a line "carl NETWORK" in /etc/heddle/users'* ]]
 	run -1 as carl heddle ps --network web
-	[[ $output == *'the line "carl web" in /etc/heddle/users'* ]]
+	[[ $output == *': use sudo. For rootless containers, '*'the line "carl web" in /etc/heddle/users'* ]]
 	# With slirp4netns Podman searches carl's own networks.
 	run -1 as carl heddle why db 10.90.0.1:80
 	[[ $output == *'a line "carl NETWORK" in /etc/heddle/users'* || $output == *'No such container: db'* ]]
@@ -528,6 +528,7 @@ is_free() { [[ -z $(on_host a ss -Hltn 'sport = 8080') ]]; }
 		run as alice heddle attach --network web --name x $key "$own"
 		[[ $status -ne 0 && $output == *'only root'* || $output == *'as in 8080:80'* ]]
 	done
+	[[ $output == *': run heddle as root, or leave out --resolv-conf and the --dns options' ]]
 	refused alice 'cannot choose a MAC' "$(request attach network web id x mac 02:00:00:00:00:07)" "/proc/$own/ns/net"
 	for key in 10.90.0.0 10.90.0.1 10.90.0.255 10.90.1.7 10.91.0.7; do
 		run as alice heddle attach --network web --name x --ip "$key" "$own"

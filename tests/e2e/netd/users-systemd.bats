@@ -40,7 +40,7 @@ namespace() {
 	on_machine a useradd weaver
 	namespace one
 	run as_weaver heddle attach --network web --name one "$one"
-	[[ $status -ne 0 && $output == *'systemctl enable --now heddle-users.socket'* ]]
+	[[ $status -ne 0 && $output == 'heddle: this needs root: use sudo. '*'systemctl enable --now heddle-users.socket'* ]]
 	on_machine a systemctl enable --now heddle-users.socket
 	on_machine a heddle network create web
 	run as_weaver heddle attach --network web --name one "$one"

@@ -482,7 +482,7 @@ int command_graph(const struct host_conf *host_conf, struct command_line *line, 
 	if (r < 0)
 		return r;
 	if (all)
-		added = engine_networks_add(&w);
+		added = engine_networks_add(&w, false);
 	engine_networks_warn_unseen(added);
 	engine_networks = json_object_get(added, "networks");
 

@@ -60,7 +60,7 @@ extern const char map_page[];
 
 /* ---- responses ------------------------------------------------------------- */
 
-/* Returns the containers of all networks, and what is left out; NULL after printing an error. */
+/* Returns the containers of all networks, their crashes, and what is left out; NULL after printing an error. */
 static json_t *list_containers(const struct host_conf *host_conf)
 {
 	AUTO_JSON json_t *engine_network_rows = NULL;
@@ -74,8 +74,9 @@ static json_t *list_containers(const struct host_conf *host_conf)
 	engine_network_rows = engine_cache_get_rows(host_conf);
 	engine_networks_merge_rows(engine_network_rows, rows);
 
-	return json_pack("{s:o, s:O}", "containers", rows, "unseen",
-			 json_object_get(engine_network_rows, "unseen"));
+	return json_pack("{s:o, s:O, s:O*}", "containers", rows, "unseen",
+			 json_object_get(engine_network_rows, "unseen"), "crashes",
+			 json_object_get(engine_network_rows, "crashes"));
 }
 
 /* Prints the containers, and the connections in the networks that @rq names, or in all. */

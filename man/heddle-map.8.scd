@@ -48,13 +48,20 @@ so it misses those that were reset, or that a machine outside closed first.
 The list beside the map has these problems, with their causes and suggested fixes where they are known:
 
 - connections that are refused or get no reply; *heddle-why*(8) runs for the first ten, and for any other that you select;
+- containers that keep restarting, and crashed services of a Compose project that still runs, with the exit status and the command for the log;
 - published ports without a listener;
 - leftovers of removed containers;
 - services with a task that is not ready, and cluster hosts that do not respond;
 - the errors and warnings of *heddle-doctor*(8), which runs about once a minute.
 
-Below them are doctor's notes, and whatever the map cannot see. The page says "Nothing is broken" only if its data is fresh and complete.
+Below them are doctor's notes, and whatever the map cannot see. The heading is green only if the page's data is fresh and complete.
 If the server stops, or does not respond for 10 seconds, the page turns grey and shows the time of its data.
+
+A service has crashed if it failed to start, ran out of memory, or exited with a status other than 0, 137 (SIGKILL) or 143 (SIGTERM). A container
+that has restarted at least twice, and last within a minute, is only a note while it listens on a port.
+
+A failing connection leaves the list within seconds after it succeeds, its server begins to listen, or one of its containers stops or
+restarts. Otherwise a refusal stays for a minute, as when a running client changes to another port.
 
 Connections that an allow-list refuses are no problems. They are listed under _Blocked by your lists_; select one to see the command that
 would allow it.
@@ -88,6 +95,9 @@ enter a port.
 
 ## Limits
 
+The map cannot see failed name lookups, because no connection follows them. A client that uses a wrong name, or the name of a container on
+another network, therefore leaves the map green: ask *heddle-why*(8). The map also misses refusals from before the page was opened.
+
 The page pauses for 2 seconds between refreshes, or up to 10 with many containers, to use about a tenth of one CPU at most. With more than 200
 containers, the page refreshes the visible networks each time and the others in rotation.
 
@@ -95,7 +105,7 @@ Failing connections are always drawn. In a network with more than 24 containers 
 or select it. So do those between networks, if the map has more than 150 arrows.
 
 Without root, the page shows the containers that *heddle ps* lists for that user. An unprivileged *heddle map* cannot enter the containers'
-namespaces, so the page shows a notice instead of connections.
+namespaces, so the page shows a notice instead of connections. It lists no crashes.
 
 # SECURITY
 

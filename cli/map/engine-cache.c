@@ -15,12 +15,14 @@
 #include "host/inventory/inventory.h"
 #include "host/why/engine-networks.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/docker/dockerd-client.h"
 
 #define MAX_AGE_S	30
 #define SETTLE_S	3 /* an engine lists a container a moment after it has created its interfaces */
-#define RENEWAL_WAIT_S	4 /* well below the time after which the page counts as stale */
+#define RENEWAL_WAIT_S	4  /* well below the time after which the page counts as stale */
+#define PAUSE_FACTOR	10 /* a renewal for crashes takes about a tenth of the time at most */
 #define MAX_CACHE_BYTES (64 << 20)
 
 /* Bytes of the cache's file.  Reading needs LOCK_CONTENT too, as all processes share one file offset. */
@@ -93,18 +95,41 @@ static bool is_fresh(const json_t *cached, json_int_t stamp)
 	       seconds_since_boot() < json_integer_value(json_object_get(cached, "expires"));
 }
 
+/* Asks the engines.  Only root gets the crashes, which are of all users' containers on any network. */
+static json_t *load_rows(const struct host_conf *host_conf)
+{
+	return engine_networks_load_rows(host_conf, geteuid() == 0);
+}
+
+/*
+ * Returns how long to keep @engines, whose loading took @load_ms.  An answer with crashes expires soon,
+ * because the stamp does not change when a stopped container is removed.
+ */
+static json_int_t get_max_age_s(const json_t *engines, int64_t load_ms)
+{
+	const json_int_t pause_s = PAUSE_FACTOR * load_ms / 1000;
+
+	if (json_array_size(json_object_get(engines, "crashes")) == 0 || pause_s > MAX_AGE_S)
+		return MAX_AGE_S;
+
+	return pause_s > SETTLE_S ? pause_s : SETTLE_S;
+}
+
 /* Asks the engines, unless another process has just done so.  The caller holds LOCK_RENEWAL. */
 static void renew_cache(const struct host_conf *host_conf)
 {
 	const json_int_t stamp = get_change_stamp();
 	AUTO_JSON json_t *cached = read_cache(), *engines = NULL;
 	AUTO_FREE char *text = NULL;
-	json_int_t expires;
+	const int64_t start_ms = clock_ms();
+	json_int_t max_age_s = SETTLE_S, expires;
 
 	if (is_fresh(cached, stamp))
 		return;
-	engines = engine_networks_load_rows(host_conf);
-	expires = seconds_since_boot() + (has_stamp(cached, stamp) ? MAX_AGE_S : SETTLE_S);
+	engines = load_rows(host_conf);
+	if (has_stamp(cached, stamp))
+		max_age_s = get_max_age_s(engines, clock_ms() - start_ms);
+	expires = seconds_since_boot() + max_age_s;
 	(void)json_object_update_new(engines,
 				     json_pack("{s:I, s:I}", "stamp", stamp, "expires", expires));
 	text = json_dumps(engines, JSON_COMPACT);
@@ -152,7 +177,7 @@ json_t *engine_cache_get_rows(const struct host_conf *host_conf)
 	bool is_renewed;
 
 	if (cache_fd < 0)
-		return engine_networks_load_rows(host_conf);
+		return load_rows(host_conf);
 	cached = read_cache();
 	if (is_fresh(cached, get_change_stamp()))
 		return cached;

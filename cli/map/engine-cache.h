@@ -4,7 +4,7 @@
  *
  * Asking an engine about each container costs several times as much as the rest of a refresh.  So the
  * answer is kept in memory until the host's interfaces or the engines' namespaces change, or for
- * half a minute.
+ * half a minute; while a container has crashed, for a few seconds.
  */
 #ifndef MAP_ENGINE_CACHE_H
 #define MAP_ENGINE_CACHE_H

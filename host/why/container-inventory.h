@@ -64,9 +64,11 @@ void inventory_clear_containers(void);
 
 /*
  * Loads it with only the running containers of Docker and rootful Podman, and with these engines'
- * networks.  Return: [SENTENCE, …] on engines that do not answer, owned by the caller.
+ * networks.  @with_crashes: also those that may have crashed, which are in a restart loop, or are stopped
+ * services of a Compose project that still runs.  An engine must list all its containers for that.
+ * Return: [SENTENCE, …] on engines that do not answer, owned by the caller.
  */
-json_t *inventory_load_running_containers(const struct why *w);
+json_t *inventory_load_running_containers(const struct why *w, bool with_crashes);
 /* After that: an engine's description of a network.  Return: NULL if it has none of that name. */
 const struct engine_network *inventory_get_engine_network(const char *engine, const char *name);
 

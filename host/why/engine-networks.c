@@ -10,6 +10,7 @@
 #include "host/base/progress-and-warnings.h"
 #include "host/inventory/network-json.h"
 #include "host/why/container-inventory.h"
+#include "host/why/container-state.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -209,15 +210,43 @@ static void note_rootless_engines(json_t *omissions)
 	}
 }
 
-json_t *engine_networks_add(struct why *w)
+/* Whether @c runs, or Podman is about to run it. */
+static bool is_started(const struct inventory_container *c)
+{
+	return c->is_running || strcmp(c->status, "initialized") == 0;
+}
+
+/* Whether @c is in a restart loop, or is a Compose service that has crashed. */
+static bool has_crashed(const struct inventory_container *c)
+{
+	const bool is_looping = c->recent_restarts > 1 || strcmp(c->status, "restarting") == 0;
+
+	if (is_started(c))
+		return is_looping;
+
+	return !container_exited_cleanly(c) && (is_looping || *c->compose_project);
+}
+
+static json_t *format_crash(const struct inventory_container *c)
+{
+	return json_pack("{s:s, s:s, s:s, s:s, s:i, s:i, s:b, s:s}", "ID", c->id, "Name", c->name,
+			 "Engine", c->engine, "Status", is_started(c) ? "running" : c->status,
+			 "ExitStatus", c->exit_code, "Restarts", c->recent_restarts, "OutOfMemory",
+			 c->was_oom_killed, "StartError", c->start_error);
+}
+
+json_t *engine_networks_add(struct why *w, bool with_crashes)
 {
 	AUTO_JSON json_t *names = json_object();
 	struct conversion conv = { w, w->inventory.n_endpoints, names, json_object() };
-	json_t *omissions = inventory_load_running_containers(w), *compose = json_object();
+	json_t *omissions = inventory_load_running_containers(w, with_crashes);
+	json_t *compose = json_object(), *crashes = json_array();
 	const struct inventory_container *c;
 	size_t cursor = 0, n_host_mode = 0;
 
 	while ((c = inventory_next_container(w, &cursor))) {
+		if (with_crashes && has_crashed(c))
+			(void)json_array_append_new(crashes, format_crash(c));
 		if (!c->is_running)
 			continue;
 		add_container(&conv, c);
@@ -238,13 +267,13 @@ json_t *engine_networks_add(struct why *w)
 				     n_host_mode == 1 ? "is" : "are"));
 	note_rootless_engines(omissions);
 
-	return json_pack("{s:o, s:o, s:o}", "networks", conv.details, "compose", compose, "unseen",
-			 omissions);
+	return json_pack("{s:o, s:o, s:o, s:o}", "networks", conv.details, "compose", compose,
+			 "unseen", omissions, "crashes", crashes);
 }
 
 /* ---- rows of ps ---------------------------------------------------------------------------------- */
 
-json_t *engine_networks_load_rows(const struct host_conf *host_conf)
+json_t *engine_networks_load_rows(const struct host_conf *host_conf, bool with_crashes)
 {
 	struct why w = { .host_conf = host_conf };
 	json_t *engines, *rows = json_array();
@@ -252,7 +281,7 @@ json_t *engine_networks_load_rows(const struct host_conf *host_conf)
 	/* A user who may not read heddle's records may still ask Docker. */
 	if (store_load(host_conf, NULL, &w.store, NULL) == 0)
 		(void)inventory_load_attachments(host_conf, &w.store, &w.inventory, NULL);
-	engines = engine_networks_add(&w);
+	engines = engine_networks_add(&w, with_crashes);
 	for (size_t i = 0; i < w.inventory.n_endpoints; i++)
 		if (json_object_get(json_object_get(engines, "networks"),
 				    w.inventory.endpoints[i]->network))
@@ -296,7 +325,7 @@ void engine_networks_warn_unseen(const json_t *engines)
 int engine_networks_list_all_rows(const struct host_conf *host_conf, const char *network,
 				  json_t **ret, struct err *e)
 {
-	AUTO_JSON json_t *engines = engine_networks_load_rows(host_conf);
+	AUTO_JSON json_t *engines = engine_networks_load_rows(host_conf, false);
 	json_t *rows = json_object_get(engines, "rows");
 	int r = 0;
 

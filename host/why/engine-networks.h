@@ -12,6 +12,7 @@
 #define WHY_ENGINE_NETWORKS_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 struct err;
 struct host_conf;
@@ -19,16 +20,19 @@ struct why;
 
 /**
  * engine_networks_add() - add those networks to @w->store, and their containers to @w->inventory
+ * @with_crashes: fill "crashes", which takes longer if an engine has many stopped containers
  *
  * Return: what these structs have no member for, owned by the caller:
  *	"networks": {NAME: {"Engine": "docker", "Containers": {ID: {"DNSNames": […]}}}}
  *	"compose": {ID: {"Project": …, "Service": …}}, also of containers on heddle's networks
  *	"unseen": [SENTENCE, …], on containers that are left out
+ *	"crashes": [{"ID", "Name", "Engine", "Status", "ExitStatus", "Restarts", "OutOfMemory", "StartError"}, …]:
+ *		containers in a restart loop, and crashed services of Compose projects that still run
  */
-json_t *engine_networks_add(struct why *w);
+json_t *engine_networks_add(struct why *w, bool with_crashes);
 
 /* Return: the result of engine_networks_add() with "rows", as `heddle ps` has them; owned by the caller. */
-json_t *engine_networks_load_rows(const struct host_conf *host_conf);
+json_t *engine_networks_load_rows(const struct host_conf *host_conf, bool with_crashes);
 
 /* Appends the rows of @engines to @rows, and gives each row the members Engine, Project and Service. */
 void engine_networks_merge_rows(const json_t *engines, json_t *rows);

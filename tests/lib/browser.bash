@@ -5,7 +5,7 @@
 #
 #	setup()    { need_browser; … }
 #	teardown() { browser_teardown; … }
-#	browser_start on_host a; browser_open "$url"; wait_for page_shows '#summary' 'Nothing is broken.'
+#	browser_start on_host a; browser_open "$url"; wait_for page_shows '#summary' 'No failing connection or crash seen.'
 
 # The browser's own features and processes would cost more CPU time than the page.
 BROWSER_OPTIONS=(--headless --no-sandbox --no-zygote --no-first-run --hide-scrollbars --in-process-gpu --disable-gpu --disable-quic

@@ -11,11 +11,12 @@ const HANDSHAKE_MS = 10000;  /* two incomplete handshakes within this time count
 const FIRST_CLIENT_PORT = 32768;
 
 const outside = { name: 'Outside', id: 'outside', key: 'outside', el: $('outside'), ips: [], ports: [] };
-let networks = new Map(), nodes = [], findings = [], hasTunnel = false, hostName = '';
+let networks = new Map(), nodes = [], findings = [], crashes = [], hasTunnel = false, hostName = '';
 let cards = [], cardsById = new Map(), links = [], outsideAddresses = [];
 let sockets = new Map();      /* by key: [connections, unanswered, bytes, ended] */
-const failures = new Map();   /* by key: { until, isRefused, list } */
+const failures = new Map();   /* by key: { until, isRefused, list, isNew } */
 const handshakes = new Map(); /* by key: when it was last seen */
+let endpoints = new Map();    /* by address: { run, listens } of its card at the last refresh */
 
 /* ---- networks and cards ---- */
 
@@ -64,14 +65,17 @@ function knownPorts(c) {
 	return unique(ports.map(p => p.replace('/tcp', ''))).sort((a, b) => a.includes('/') - b.includes('/') || parseInt(a) - parseInt(b));
 }
 
-/* Returns a card for each row of `heddle ps`.  An existing card keeps its identity, and its listeners if this refresh skipped it. */
+/*
+ * Returns a card for each row of `heddle ps`.  An existing card keeps its identity, and its listeners if this refresh skipped it.
+ * `run` changes when the container is restarted or replaced.
+ */
 function makeCards(rows) {
 	const old = new Map(cards.map(c => [c.key, c]));
 	return rows.map(r => {
 		const id = r.ID || r.Name || '', key = [id, r.Network, r.Interface, r.Node].join(' '), card = old.get(key) || { key };
 		const listens = r.Listens === undefined ? card.listens : r.Listens;
 		return Object.assign(card, {
-			id: id + (r.Node ? '@' + r.Node : ''), engineId: id, name: shortId(r.Name || '') || id.slice(0, 12) || 'unnamed', names: r.Names,
+			id: id + (r.Node ? '@' + r.Node : ''), engineId: id, run: `${id} ${r.NetNS}`, name: shortId(r.Name || '') || id.slice(0, 12) || 'unnamed', names: r.Names,
 			network: r.Network || 'unknown network', node: r.Node || '', engine: r.Engine || '', project: r.Project || '', composeService: r.Service || '',
 			ips: (r.Addresses || []).map(withoutPrefix), ports: unique(r.Ports || []).sort(naturalOrder).map(p => parsePort(p, listens)), listens, service: r.ClusterService,
 			gone: r.Status === 'gone', silent: r.Status === 'silent', isClosed: listens === null && r.Status === 'alive',
@@ -87,16 +91,31 @@ const isBroken = l => !!l.failure && !l.failure.list;
 /* Records the response of /refused, whose values are objects if an allow-list refused. */
 function takeRefusals(refused) {
 	for (const [key, by] of Object.entries(refused))
-		failures.set(key, { until: Date.now() + REFUSED_MS, isRefused: true, list: by?.List ? by : null });
+		failures.set(key, { until: Date.now() + REFUSED_MS, isRefused: true, list: by?.List ? by : null, isNew: true });
 }
 
-/* Updates `failures` from a response of /now.  @isSkipped tells the keys that this refresh did not read. */
-function trackFailures(now, isSkipped) {
+/*
+ * Forgets a failure if, since the last refresh, its server has begun to listen on the port, or one of its containers has stopped or
+ * restarted.  A client that still fails is seen again at its next attempt.
+ */
+function dropOutdatedFailures(byIp) {
+	const before = endpoints, hasRunEnded = ip => before.has(ip) && before.get(ip).run !== endpoints.get(ip)?.run;
+	endpoints = new Map([...byIp].map(([ip, { run, listens }]) => [ip, { run, listens }]));
+	for (const [key, failure] of failures) {
+		const [client, server, port] = key.split(' '), isListening = at => at.get(server)?.listens?.[port];
+		if (!failure.list && (hasRunEnded(client) || hasRunEnded(server) || isListening(endpoints) && !isListening(before))) failures.delete(key);
+	}
+}
+
+/* Updates `failures` from a response of /now.  @before has the previous sockets.  @isSkipped tells the keys that this refresh did not read. */
+function trackFailures(now, before, isSkipped) {
 	const time = Date.now(), markUnanswered = key => failures.set(key, { until: time + UNANSWERED_MS });
-	for (const [key, [connections, unanswered]] of Object.entries(now.links || {})) {
+	for (const [key, [connections, unanswered, , ended]] of Object.entries(now.links || {})) {
+		/* A short connection shows only by its end.  It proves no fix if another was refused since the last refresh. */
+		const hasSucceeded = ended > (before.get(key)?.[3] || 0) && !failures.get(key)?.isNew;
 		handshakes.delete(key);
 		if (unanswered) markUnanswered(key);
-		else if (connections) failures.delete(key);
+		else if (connections || hasSucceeded) failures.delete(key);
 	}
 	/* Any handshake can be caught under way once.  A blocked client that gives up before it retransmits is caught again. */
 	for (const key of Object.keys(now.handshakes || {})) {
@@ -105,8 +124,10 @@ function trackFailures(now, isSkipped) {
 	}
 	for (const [key, seen] of handshakes)
 		if (time - seen > HANDSHAKE_MS && !isSkipped(key)) handshakes.delete(key);
-	for (const [key, { until }] of failures)
-		if (time > until && !isSkipped(key)) failures.delete(key);
+	for (const [key, failure] of failures) {
+		failure.isNew = false;
+		if (time > failure.until && !isSkipped(key)) failures.delete(key);
+	}
 }
 
 /* Returns a row for this host on each network where it talks to a container, as a web server in front of containers does. */
@@ -154,7 +175,9 @@ function takeSnapshot(now, cluster, read, seconds) {
 		return read.length > 0 && !!reader && !read.includes(reader.network);
 	};
 	sockets = new Map([...[...before].filter(([key]) => isSkipped(key)), ...Object.entries(now.links || {})]);
-	trackFailures(now, isSkipped);
+	crashes = now.crashes || [];
+	dropOutdatedFailures(byIp);
+	trackFailures(now, before, isSkipped);
 
 	const keys = unique([...sockets.keys(), ...failures.keys()]);
 	const hostAddresses = new Set(now.addresses);

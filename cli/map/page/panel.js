@@ -32,7 +32,7 @@ const showLists = net => showDetails(net.Name, listsOf(net).map(([option, entrie
 const isCommand = fix => !/^[A-Z`].*\.$/s.test(fix);
 
 /* Returns the label of a suggestion: "Check" for a single command that only shows something. */
-const labelOfFix = fix => /^(ping|journalctl|nft list|heddle (doctor|why)|ip (-\S+ )*\w+ (show|get))\b[^;&|]*$/.test(fix) ? 'Check' : 'Fix';
+const labelOfFix = fix => /^(ping|journalctl|(docker|podman) logs|nft list|heddle (doctor|why)|ip (-\S+ )*\w+ (show|get))\b[^;&|]*$/.test(fix) ? 'Check' : 'Fix';
 
 function drawCommand(command) {
 	const copy = button('', () => navigator.clipboard.writeText(command).then(() => { copy.textContent = 'Copied'; }), 'Copy');
@@ -119,6 +119,9 @@ function defaultPort(from, to) {
 	return (used.find(l => l.failure) || used[0])?.port || knownPorts(to)[0] || published && String(parseInt(published.to));
 }
 
+/* Returns the card of @to on a network that @from is on, if there is one. */
+const findSharedCard = (from, to) => cardsOf(to).find(c => cardsOf(from).some(o => o.network === c.network));
+
 /* Returns why this host cannot test a pair, or ''. */
 function findObstacle(from, to, port) {
 	if (to === outside) return 'To test a published port, select Outside first, and then the container.';
@@ -136,14 +139,30 @@ function drawAnswer(answer) {
 	return [el('p', 'verdict ' + colour, answer.verdict || verdict), drawCause(answer.cause), drawFix(answer.fix)];
 }
 
-/* Runs `heddle why` from card @from to @target, and shows the answer.  If the address works, it also tries @byName, unless that is null. */
-async function probe(title, from, target, byName, controls) {
+/* Returns { name, target } with which @from can ask for @port of @to by name, or nothing if they share no network or @to has no name. */
+function findNamedTarget(from, to, port) {
+	const shared = findSharedCard(from, to), name = shared && from.id !== 'host' && (shared.service ? [shared.name] : dnsNames(shared)).find(isPlainName);
+	return name && { name, target: withPort(name, port) };
+}
+
+/*
+ * Returns the answer of `heddle why` from card @from to @address and @port, with the `target` that it is about.  A fix can repeat the address,
+ * which may change.  The answer is then the one for @byName, if that fails for the same cause.
+ */
+async function askWhy(from, address, port, byName) {
+	const ask = async target => ({ ...await request('/why', whyName(from), target), target });
+	const answer = await ask(withPort(address, port)), named = byName && answer.fix?.includes(address) && await ask(byName.target);
+	return named && named.causeId === answer.causeId ? named : answer;
+}
+
+/* Runs `heddle why` from card @from to @address and @port, and shows the answer.  If the address works, it also tries @byName, unless that is null. */
+async function probe(title, from, address, port, byName, controls) {
 	const show = (...inside) => title.isConnected && showPanel(title, inside, controls);
 	const showAnswer = (answer, asked) => show(drawAnswer(answer), el('h3', '', 'The same in a terminal'), drawCommand(`heddle why ${shellWord(whyName(from))} ${shellWord(asked)}`));
 	showPanel(title, el('p', 'faint', 'Sending a probe …'));
 	try {
-		const answer = await request('/why', whyName(from), target);
-		showAnswer(answer, target);
+		const answer = await askWhy(from, address, port, byName);
+		showAnswer(answer, answer.target);
 		if (answer.result !== 'connects' || !byName) return;
 		const named = await request('/why', whyName(from), byName.target);
 		if (named.result === 'fault') showAnswer({ ...named, verdict: `It connects by its address, but not by its name, ${byName.name}.` }, byName.target);
@@ -154,7 +173,7 @@ async function probe(title, from, target, byName, controls) {
 
 /* Tests by address first, as a name can fail for reasons of its own: by one that the client fails to reach, else on a shared network. */
 function testPair(from, to, port = defaultPort(from, to)) {
-	const shared = cardsOf(to).find(c => cardsOf(from).some(o => o.network === c.network)), obstacle = findObstacle(from, to, port);
+	const obstacle = findObstacle(from, to, port);
 	const title = drawPairTitle(from.name, to.name + (port && !obstacle ? ' :' + port : '')), reverse = button('action', () => testPair(to, from), 'Test the other direction');
 	setSelection(null, { from, to, port });
 	if (obstacle) return showPanel(title, el('p', '', obstacle), from.node && !to.node && to !== outside && reverse);
@@ -162,9 +181,8 @@ function testPair(from, to, port = defaultPort(from, to)) {
 	const controls = [drawPortChoice(from, to, port), from !== outside && !to.node && !to.service && reverse];
 	if (!port) return showPanel(title, el('p', '', to.listens ? `No program of ${to.name} listens, so there is nothing to reach.`
 		: `Which port? This host cannot see the ports that ${to.name} listens on${to.node ? `, as it runs on ${to.node}` : ''}.`), controls);
-	const name = shared && from.id !== 'host' && dnsNames(shared).find(isPlainName);
 	const failing = links.find(l => l.failure && l.from.id === from.id && l.to.id === to.id && l.port === port);
-	probe(title, from, withPort(from === outside ? '' : failing?.server || (shared || to).ips[0], port), name && { name, target: withPort(name, port) }, controls);
+	probe(title, from, from === outside ? '' : failing?.server || (findSharedCard(from, to) || to).ips[0], port, findNamedTarget(from, to, port), controls);
 }
 
 /* Tests a connection that was seen.  A refusal by an allow-list comes with its cause, and needs no probe. */
@@ -174,5 +192,5 @@ function testLink(l) {
 	if (!l.failure?.list && (l.to !== outside || l.from.node)) return testPair(l.from, l.to, l.from === outside ? published ? hostPort(published) : undefined : l.port);
 	setSelection(null, { from: l.from, to: l.to, port: l.port });
 	if (l.failure?.list) showPanel(title, el('p', 'verdict', 'An allow-list blocks it.'), drawCause(l.failure.list.cause), drawFix(l.failure.list.fix, 'To allow it'));
-	else probe(title, l.from, withPort(l.server, l.port), null, []);
+	else probe(title, l.from, l.server, l.port, null, []);
 }

@@ -18,7 +18,7 @@ function diagnose(l) {
 	if (isDue && l.from !== outside && !l.from.node && !staleReason && runningDiagnoses < MAX_RUNNING_DIAGNOSES) {
 		diagnoses.set(l.key, { ...known, at: Date.now() });
 		runningDiagnoses++;
-		request('/why', whyName(l.from), withPort(l.server, l.port)).finally(() => runningDiagnoses--).then(answer => {
+		askWhy(l.from, l.server, l.port, findNamedTarget(l.from, l.to, l.port)).finally(() => runningDiagnoses--).then(answer => {
 			diagnoses.set(l.key, { ...answer, at: Date.now() });
 			draw();
 		}, () => {}); /* the entry stays without a cause, and a click on it shows the error */
@@ -58,6 +58,20 @@ const findBrokenCards = () => cards.flatMap(c => [
 	c.service ? findMissingTasks(c) : [],
 ].flat());
 
+function describeCrash(crash) {
+	if (crash.Status === 'running') return `has restarted ${crash.Restarts} times, last within a minute`;
+	if (crash.StartError) return 'has failed to start';
+	return `has exited with status ${crash.ExitStatus}${crash.Status === 'restarting' ? ', and keeps restarting' : ''}`;
+}
+
+/* A container in a restart loop counts as recovered while it runs and listens on a port. */
+const findCrashes = () => crashes.map(crash => {
+	const own = cardsById.get(crash.ID) || [], fix = !crash.StartError && `${crash.Engine} logs ${shellWord(crash.Name)}`;
+	if (crash.Status === 'running' && own.some(c => Object.keys(c.listens || {}).length))
+		return { level: 'note', text: `${crash.Name} is up again after ${crash.Restarts} restarts.`, fix };
+	return { text: `${crash.Name} ${describeCrash(crash)}.`, cause: crash.StartError || crash.OutOfMemory && 'it ran out of memory', fix, cards: own };
+});
+
 /* Returns the hosts that are down or lose packets, and doctor's findings.  Those about a host that is down join its entry. */
 function findHostProblems() {
 	const down = nodes.filter(n => n.State !== 'alive');
@@ -78,7 +92,8 @@ function findHostProblems() {
 }
 
 function findUnseen() {
-	const closed = countContainers(cards.filter(c => c.isClosed));
+	/* The namespace of a container in a restart loop may be gone already. */
+	const closed = countContainers(cards.filter(c => c.isClosed && !crashes.some(crash => crash.ID === c.id)));
 	return [closed && `The connections of ${plural(closed, 'container')} are not shown, as this user may not enter their namespaces: run heddle map as root.`,
 		...[...unseen.values()].flat()].filter(Boolean).map(text => ({ level: 'unseen', text: sentence(text) }));
 }
@@ -86,17 +101,17 @@ function findUnseen() {
 const isProblem = p => p.level === 'error' || p.level === 'warning';
 
 function findProblems() {
-	problems = [...findFailingLinks(), ...findBrokenCards(), ...findHostProblems(), ...findUnseen(), ...findBlockedLinks()]
+	problems = [...findCrashes(), ...findFailingLinks(), ...findBrokenCards(), ...findHostProblems(), ...findUnseen(), ...findBlockedLinks()]
 		.map(p => ({ level: 'error', cards: [], peers: [], ...p })).sort((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
 	brokenCards = new Set(problems.flatMap(p => p.cards));
 }
 
-/* Returns the colour and text of the list's heading.  It claims that nothing is broken only if the data is fresh and complete. */
+/* Returns the colour and text of the list's heading.  It is green only if the data is fresh and complete. */
 function summarize(count) {
 	if (staleReason) return ['', 'The current state is unknown.'];
 	if (count) return ['no', plural(count, 'problem')];
 	if (awaited.size) return ['faint', 'Checking …'];
-	return problems.some(p => p.level === 'unseen') ? ['', 'No problem found, but the map is incomplete.'] : ['yes', 'Nothing is broken.'];
+	return problems.some(p => p.level === 'unseen') ? ['', 'No problem found, but the map is incomplete.'] : ['yes', 'No failing connection or crash seen.'];
 }
 
 /* Returns the entries under "Blocked by your lists", or all others. */

@@ -18,7 +18,7 @@ teardown() {
 	lab_teardown
 }
 
-@test "the page shows blocked clients, lists, services, odd data and a stopped server, and searches 300 containers" {
+@test "the page shows blocked clients, fixes, crashes, lists, services, odd data and a stopped server, and searches 300 containers" {
 	background host "${HEDDLE_CMD[@]}" map >"$BATS_TEST_TMPDIR/url" 2>/dev/null
 	browser_start in_ns host
 	wait_for test -s "$BATS_TEST_TMPDIR/url"

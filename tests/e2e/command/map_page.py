@@ -119,7 +119,7 @@ class Replay(http.server.BaseHTTPRequestHandler):
             with urllib.request.urlopen(URL + self.path[1:]) as page:
                 headers, body = page.headers.items(), page.read()
         else:
-            data = host.once.pop(0) if path == "/now" and host.once else host.routes.get(path)
+            data = host.once.pop(0) if path == "/now" and host.once else host.routes.get(self.path, host.routes.get(path))
             headers, body = [], b"heddle: netd does not answer\n" if data is None else json.dumps(data).encode()
         self.send_response(200 if path == "/" or self.headers["X-Heddle-Key"] == KEY else 401)
         for header in headers:
@@ -164,6 +164,11 @@ class Page:
         self.call("/url", {"url": f"{self.address}?{id(host)}#{KEY}"})  # with the same query, the browser would keep the page
         self.wait("#count", "container")
 
+    def wait_for_refresh(self):
+        """Waits until the page shows a response of /now that has all changes so far."""
+        Replay.host.now["host"] += "+"
+        self.wait("#count", Replay.host.now["host"])
+
     def find(self, xpath):
         return self.call("/element", {"using": "xpath", "value": xpath})
 
@@ -206,7 +211,7 @@ def test_blocked_client_that_retries(page):
     host.now["host"] = "later"
     page.open(host)
     page.wait("#count", "later")
-    page.wait("#summary", "Nothing is broken.")
+    page.wait("#summary", "No failing connection or crash seen.")
     equal(page.each("path[data-key]", "e.classList.contains('bad')"), [False] * 5)
     host.now["handshakes"] = {blocked: True}
     page.wait("#news li", "shop-proxy-1 gets no answer from shop-db-1:5432. Cause: the networks are isolated. Fix: docker network connect")
@@ -214,7 +219,68 @@ def test_blocked_client_that_retries(page):
     page.wait("#count", "10 connections")
     page.picture("5")
     host.now["handshakes"], host.now["links"][blocked] = {}, [1, 0, 100, 0]
-    page.wait("#summary", "Nothing is broken.")
+    page.wait("#summary", "No failing connection or crash seen.")
+
+
+def test_refusal_ends_at_the_refresh_after_its_fix(page):
+    host = shop()
+    rows = {row["Name"]: row for row in host.now["containers"]}
+    worker, db, cache = (rows[f"shop-{name}-1"] for name in ("worker", "db", "cache"))
+    keys = [host.key("shop-web-1", f"shop-{server}-1", 81) for server in ("db", "worker", "cache")]
+    keys += [host.key("shop-db-1", "shop-web-1", 81), host.key("shop-cache-1", "shop-web-1", 81)]
+    host.routes["/refused"] = dict.fromkeys(keys, True)
+    page.open(host)
+    page.wait("#summary", "5 problems")
+    host.routes["/refused"], polls = {}, host.requests.count("/refused")
+    wait_for(lambda: host.requests.count("/refused") > polls, "the last refusal to arrive")
+    for change, summary in (
+            (lambda: db["Listens"].update({"82/tcp": True}), "5 problems"),
+            (lambda: db["Listens"].update({"81/tcp": True}), "4 problems"),
+            (lambda: worker.update(ID="replaced"), "3 problems"),
+            (lambda: db.update(NetNS="/run/netns/restarted"), "2 problems"),
+            (lambda: host.now["links"].update({keys[2]: [0, 0, 0, 1]}), "1 problem"),
+            (lambda: host.now["containers"].remove(cache), "No failing connection or crash seen.")):
+        change()
+        page.wait_for_refresh()
+        equal(page.texts("#summary"), [summary])
+
+
+def test_crashes(page):
+    host = shop()
+    db = next(row for row in host.now["containers"] if row["Name"] == "shop-db-1")
+    crash = {"ID": "gone", "Engine": "docker", "Status": "exited", "ExitStatus": 0, "Restarts": 0, "OutOfMemory": False, "StartError": ""}
+    db["Listens"] = {}
+    host.now["crashes"] = [
+        {**crash, "ID": db["ID"], "Name": "shop-db-1", "Status": "running", "Restarts": 4},
+        {**crash, "Name": "loop", "Engine": "podman", "Status": "restarting", "ExitStatus": 2, "Restarts": 9},
+        {**crash, "Name": "greedy", "ExitStatus": 137, "OutOfMemory": True},
+        {**crash, "Name": "typo", "Status": "created", "ExitStatus": 127, "StartError": "no such file"}]
+    page.open(host)
+    page.wait("#summary", "4 problems")
+    equal(page.texts("#news li"), [
+        "shop-db-1 has restarted 4 times, last within a minute. Check: docker logs shop-db-1",
+        "loop has exited with status 2, and keeps restarting. Check: podman logs loop",
+        "greedy has exited with status 137. Cause: it ran out of memory. Check: docker logs greedy",
+        "typo has failed to start. Cause: no such file."])
+    equal(page.texts(".card.bad b"), ["shop-db-1"])
+    page.picture("crashes")
+    del host.now["crashes"][1:]
+    page.wait("#summary", "1 problem")
+    db["Listens"] = {"5432/tcp": True}
+    page.wait_for_refresh()
+    equal(page.texts("#summary, #news li.note b, .card.bad"), ["No failing connection or crash seen.", "shop-db-1 is up again after 4 restarts."])
+
+
+def test_fix_keeps_the_address_if_the_name_fails(page):
+    host = shop()
+    address = host.ips["shop-db-1", "shop_back"]
+    host.routes["/refused"] = {host.key("shop-web-1", "shop-db-1", 5433): True}
+    host.routes["/why"] = {"result": "fault", "causeId": "wrong-port", "fix": f"Use {address}:5432."}
+    host.routes["/why?shop-web-1&shop-db-1%3A5433"] = {"result": "fault", "causeId": "no-dns", "fix": "Enable DNS."}
+    host.routes["/networks"][1]["Containers"] = {hashlib.sha256(b"shop-db-1").hexdigest(): {"DNSNames": ["shop-db-1"]}}
+    page.open(host)
+    page.wait("#news li", f"Fix: Use {address}:5432.")
+    assert "/why?shop-web-1&shop-db-1:5433" in host.requests
 
 
 def test_allow_list_and_short_connections(page):
@@ -231,7 +297,7 @@ def test_allow_list_and_short_connections(page):
     page.wait(".room", "allow-egress api.example.com:443 10.0.0.0/8")
     page.wait(".room h2", "shop_front Docker's own 172.18.0.0/16 · project shop")
     page.wait("#blocked li", "shop-worker-1 to 192.168.1.20:22 Cause: the list allow-egress")
-    page.wait("#problems", "Nothing is broken.")
+    page.wait("#problems", "No failing connection or crash seen.")
     page.wait("#problems", "Blocked by your lists")
     page.wait("#news li", "Check: ping -c 3 10.0.0.2")
     assert "Fix" not in page.texts("#problems")[0]
@@ -270,11 +336,11 @@ def test_network_without_a_file_and_odd_data(page):
 def test_server_is_gone(page):
     host = home_server(0)
     page.open(host)
-    page.wait("#summary", "Nothing is broken.")
+    page.wait("#summary", "No failing connection or crash seen.")
     page.picture("40")
     host.is_down = True
     page.wait("#stale", "heddle map has stopped")
-    assert "Nothing is broken" not in page.texts("body")[0] and float(page.each("#stage", "getComputedStyle(e).opacity")[0]) < 1
+    assert "No failing connection" not in page.texts("body")[0] and float(page.each("#stage", "getComputedStyle(e).opacity")[0]) < 1
     page.picture("stopped")
     host.is_down = False
     wait_for(lambda: page.texts("#stale") == [""], "the page to be live again")
@@ -282,7 +348,7 @@ def test_server_is_gone(page):
     page.wait("#stale", "heddle map does not respond. The page shows the state at ")
     equal(page.texts("#summary"), ["The current state is unknown."])
     host.held["/now"].set()
-    page.wait("#summary", "Nothing is broken.")
+    page.wait("#summary", "No failing connection or crash seen.")
 
 
 def test_slow_engine_and_ipv6(page):

@@ -32,6 +32,15 @@ look() { on_host a "${ALONE[@]}" "$@"; }
 get() { on_host a curl -sSf -m 60 -H "X-Heddle-Key: ${URL#*#}" "${URL%/#*}$1" | sed -n '/^[[{]/,$p'; }
 gives() { get "$1" | jq_true "$2"; }
 
+# start_map NAME [COMMAND…]: sets URL.  COMMAND runs heddle.
+start_map() {
+	host_background a "${@:2}" "${ALONE[@]}" map >"$BATS_TEST_TMPDIR/$1.url" 2>/dev/null
+	# shellcheck disable=SC2034 # hosts_teardown ends it
+	NETD_PIDS["$1"]=$!
+	wait_for test -s "$BATS_TEST_TMPDIR/$1.url"
+	URL=$(<"$BATS_TEST_TMPDIR/$1.url")
+}
+
 # Rules without their counters, links, addresses, routes, sysctls, the engines' networks, and heddle's files.
 # Links are without their operational state, which the kernel sets some time after a change of the carrier.
 host_state() {
@@ -70,11 +79,7 @@ host_state() {
 	look graph --all --json | jq_true '.[] | select(.Name == "shop") | .Engine == "docker" and
 		.IPAM.Config[0].Subnet == "10.71.0.0/24" and ([.Containers[].DNSNames[0:2]] | index([["web", "www"]]))'
 
-	host_background a "${ALONE[@]}" map >"$BATS_TEST_TMPDIR/url" 2>/dev/null
-	# shellcheck disable=SC2034 # hosts_teardown ends it
-	NETD_PIDS["map"]=$!
-	wait_for test -s "$BATS_TEST_TMPDIR/url"
-	URL=$(<"$BATS_TEST_TMPDIR/url")
+	start_map map
 	wait_for gives /now '(.containers | length) == 4 and .unseen == [] and .links["10.71.0.3 10.71.0.2 80/tcp"][0] == 1'
 	gives /networks 'map(.Engine // empty) == ["docker", "podman", "docker"]'
 	gives '/why?client&10.71.0.2%3A80' '.result == "connects"'
@@ -98,6 +103,42 @@ host_state() {
 	on_host a sh -c 'mv /run/docker.sock /run/moved.sock; touch /run/docker.pid; mkdir -p /run/user/1000; touch /run/user/1000/docker.pid'
 	wait_for gives /now '(.containers | map(.Name)) == ["cache"] and (.unseen | join(" ") | test("^Docker does not answer.*rootless Docker"))'
 	on_host a mv /run/moved.sock /run/docker.sock
+}
+
+@test "root's map has the crashed services of running projects; a user's map has none, and listings ask for no stopped container" {
+	local project=com.docker.compose.project trace=$BATS_TEST_TMPDIR/trace command
+	# exits ENGINE NAME STATUS OPTION…
+	exits() { run "-$3" "$1" a run --name "$2" --network none "${@:4}" bb sh -c "exit $3"; }
+	podman5_host a
+	dockerd_start a
+	busybox_import docker a import
+	docker a run -d --name web -l $project=shop bb sleep 600
+	exits docker db 3 -l $project=shop
+	exits docker job 0 -l $project=shop
+	exits docker stopped 143 -l $project=shop
+	exits docker one-off 1 -l $project=shop -l com.docker.compose.oneoff=True
+	exits docker of-stopped-project 1 -l $project=blog
+	exits docker plain 1
+	podman5 a run -d --name wiki --network none -l $project=wiki bb sleep 600
+	exits podman5 search 4 -l $project=wiki
+
+	for command in ps links graph; do
+		on_host a env ASAN_OPTIONS=detect_leaks=0 strace -qq -s 200 -o "$trace" "${ALONE[@]}" $command --all
+		[[ $(grep -o 'GET [^ ]*/containers/[^ ]*' "$trace" | sed 's|.*/containers/||' | xargs) == "json $(docker a inspect -f '{{.Id}}' web)/json" ]]
+	done
+
+	start_map root
+	wait_for gives /now '.crashes | map([.Name, .Engine, .ExitStatus]) == [["db", "docker", 3], ["search", "podman", 4]]'
+	# Podman's loop also passes through the state "exited".  This one stays in it.
+	podman5 a run -d --name loop --network none --restart on-failure:2 bb sh -c 'exit 5'
+	on_host a ip link add type veth # which makes the map ask again
+	wait_for gives /now 'any(.crashes[]; [.Name, .Status, .Restarts] == ["loop", "exited", 2])'
+
+	# Even a user who may ask Docker.
+	chmod a+x "$BATS_RUN_TMPDIR"
+	on_host a chmod a+rw /run/docker.sock
+	start_map user setpriv --reuid 65534 --regid 65534 --clear-groups --pdeathsig KILL
+	wait_for gives /now '(.containers | map(.Name)) == ["web"] and .crashes == []'
 }
 
 @test "ps, inspect and rm point to Docker's own networks, and a script gets the same first line" {

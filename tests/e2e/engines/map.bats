@@ -155,3 +155,41 @@ fits_window() {
 	[[ $(page_text '.room h2' | tr '|' '\n' | grep "Docker's own") == blog_default* ]]
 	fits_window docker
 }
+
+@test "the map advises a name for a wrong port, and shows a crashed service and a restart loop until they are fixed" {
+	local check
+	problems_are() { [[ $(page_text '#news li.error') == "$1" ]]; }
+	host_start a
+	docker_host a
+	cat >"$BATS_TEST_TMPDIR/shop.yaml" <<-'END'
+		services:
+		  web: {image: bb, stop_signal: SIGKILL, command: [sh, -c, "while sleep 0.5; do nc db 5433; done"]}
+		  db:
+		    image: bb
+		    stop_signal: SIGKILL
+		    command: [sh, -c, "[ -e /broken ] && { echo bad config; exit 3; }; exec httpd -f -p 5432"]
+		networks:
+		  default: {driver: heddle}
+	END
+	compose a shop up --detach
+	open_map
+
+	wait_for page_shows '#news' 'Fix: Use shop-db-1:5432,'
+	js 'document.querySelector("#news button").click()'
+	wait_for page_shows '#panel' 'heddle why shop-web-1 shop-db-1:5433'
+	docker a exec shop-web-1 nc shop-db-1 5432 </dev/null
+	compose a shop pause web
+
+	docker a exec shop-db-1 sh -c ': >/broken'
+	compose a shop restart db
+	wait_for problems_are 'shop-db-1 has exited with status 3. Check: docker logs shop-db-1'
+	check=$(page_text '#news li.error code')
+	# shellcheck disable=SC2086 # the suggested words
+	[[ $(docker a ${check#docker }) == 'bad config' ]]
+
+	docker a update --restart always shop-db-1
+	docker a start shop-db-1
+	wait_for problems_are 'shop-db-1 has exited with status 3, and keeps restarting. Check: docker logs shop-db-1'
+	compose a shop up --detach --force-recreate db
+	wait_for problems_are ''
+}

@@ -249,6 +249,22 @@ static void recovery_does_not_wait_for_a_dead_member(void **state)
 	assert_true(rows_own_are_recovered(nodes[0].rows, &network));
 }
 
+static void recovery_counts_as_deferred_writes_while_a_member_is_alive(void **state)
+{
+	(void)state;
+	join_all_nodes();
+	nodes[2].drops_input = true;
+	stop_node(0);
+	start(0);
+	rows_extend_recovery_timeout(nodes[0].rows);
+	run(2000);
+	assert_true(rows_has_deferred_writes(nodes[0].rows));
+	stop_node(1);
+	stop_node(2);
+	run(60000);
+	assert_false(rows_has_deferred_writes(nodes[0].rows));
+}
+
 static void restart_first_node(void)
 {
 	stop_node(0);
@@ -454,6 +470,9 @@ int main(void)
 			a_node_with_an_outdated_disk_waits_for_each_live_member, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(recovery_does_not_wait_for_a_dead_member, set_up,
 						tear_down),
+		cmocka_unit_test_setup_teardown(
+			recovery_counts_as_deferred_writes_while_a_member_is_alive, set_up,
+			tear_down),
 		cmocka_unit_test_setup_teardown(an_unnoticed_rejoin_leaves_no_old_rows, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(

@@ -146,8 +146,12 @@ static bool is_service_without_endpoints(struct why *w)
 }
 
 /* The engine whose rules isolate its own networks; NULL: the rule is not one of those. */
-static const char *get_isolating_engine(const struct why *w, const struct trace_drop *d)
+static const char *get_isolating_engine(const struct why *w, const char *rule)
 {
+	const struct trace_drop *d = &w->probe_packet.drop;
+	AUTO_FREE char *icc_rule = xasprintf("iifname \"%s\" oifname \"%s\" drop",
+					     w->probe_packet.oifname, w->probe_packet.oifname);
+
 	if (strncasecmp(d->chain, "NETAVARK", 8) == 0 || strcmp(d->table, "netavark") == 0)
 		return "Podman";
 	if (is_docker_chain(d->table, d->chain))
@@ -158,6 +162,10 @@ static const char *get_isolating_engine(const struct why *w, const struct trace_
 	    w->server.is_container &&
 	    !next_container_attachment(w, w->server.name, &(size_t){ 0 }) &&
 	    strcmp(why_get_container_engine(w, &w->server), "docker") == 0)
+		return "Docker";
+	/* Earlier versions put the rule for enable_icc=false into FORWARD itself. */
+	if (rule && strcmp(rule, icc_rule) == 0 && !find_attachment_by_ip(w, &w->dnat_ip) &&
+	    strcmp(why_get_container_engine(w, &w->client), "docker") == 0)
 		return "Docker";
 	return NULL;
 }
@@ -188,13 +196,13 @@ static bool blame_engine_rule(struct why *w, const char *engine, const char *ver
 	const struct trace_drop *d = &w->probe_packet.drop;
 	const struct inventory_container *server =
 		w->server.is_container ? inventory_get_container(w, w->server.name) : NULL;
-	const struct inventory_container *client = why_get_client_container(w);
-	const char *shared = client && server && !w->is_published_port
-				     ? inventory_find_shared_network(client, server)
-				     : NULL;
+	const char *shared = inventory_find_shared_network(why_get_client_container(w), server);
+	const bool stays_on_bridge = if_nametoindex(w->probe_packet.oifname) == d->in_ifindex;
 
-	if (shared && is_docker_chain(d->table, d->chain))
+	if (shared && stays_on_bridge && !w->is_published_port && strcmp(engine, "Docker") == 0)
 		return why_blame(w, CAUSE_ICC_OFF, shared);
+	if (strcmp(d->table, DOCKER_TABLE) == 0)
+		return why_blame(w, CAUSE_RULE_OF_DOCKER_TABLE, verb, traffic, d->chain);
 	return why_blame(w, CAUSE_RULE_OF_ENGINE, engine, verb, traffic, d->chain, d->table);
 }
 
@@ -236,7 +244,7 @@ static bool blame_ufw(struct why *w, const char *verb)
  * rule.
  */
 static bool blame_program_owning_rule(struct why *w, const char *verb, const char *traffic,
-				      const char *fix)
+				      const char *rule, const char *fix)
 {
 	/* By prefix of chain or table. Those with a fix would overwrite an inserted rule. */
 	static const struct {
@@ -250,7 +258,7 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 		{ "LIBVIRT_", "libvirt", NULL },
 	};
 	const struct trace_drop *d = &w->probe_packet.drop;
-	const char *engine = get_isolating_engine(w, d);
+	const char *engine = get_isolating_engine(w, rule);
 
 	if (is_service_without_endpoints(w) ||
 	    (engine && (diagnose_network_isolation(w, engine, d->chain) ||
@@ -377,7 +385,7 @@ bool diagnose_dropping_rule(struct why *w)
 		       : "drops";
 
 	if (diagnose_host_firewall(w, verb, traffic, text, chain_listing) ||
-	    diagnose_whole_mark(w) || blame_program_owning_rule(w, verb, traffic, fix))
+	    diagnose_whole_mark(w) || blame_program_owning_rule(w, verb, traffic, text, fix))
 		return true;
 	w->blamed_rule_matches_daddr = text && strstr(text, " daddr ");
 	dropped_by = d->by_chain_policy ? "the default policy of a chain"

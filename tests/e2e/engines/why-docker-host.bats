@@ -46,6 +46,7 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 	says web 172.30.2.2:80 'a rule of Docker drops the packet (chain raw-PREROUTING): web and db are on different networks'
 	says "$LAN" 172.30.2.2:80 'a rule of Docker drops the packet in chain raw-PREROUTING'
 	[[ $output != *'nft insert'* && -z $(findings docker-rules) ]] || fail "$output"
+	heddle a why --json "$LAN" 172.30.2.2:80 | jq_true '.causeId == "RULE_OF_DOCKER_TABLE"'
 
 	on_host a sh -ec 'iptables -P FORWARD DROP; iptables -N DOCKER-USER; iptables -A DOCKER-USER -d 192.0.2.9 -j DROP'
 	output=$(findings docker-rules)
@@ -59,6 +60,7 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 }
 
 @test "no advice opens the isolation of Docker's iptables backend" {
+	local bridge
 	docker_host a
 	docker a network create --subnet 172.30.1.0/24 -o com.docker.network.bridge.enable_icc=false front
 	docker a network create --subnet 172.30.2.0/24 back
@@ -72,10 +74,21 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 	at db ip address add 172.30.2.77/24 dev eth0
 	says web 172.30.2.77:80 'a rule of Docker drops the packet in chain DOCKER'
 	[[ $output == *"Put the client on the server's network"* && $output != *iptables* ]] || fail "$output"
-	# The rule for enable_icc needs br_netfilter, and earlier releases put it into FORWARD itself.
-	if [[ -e /proc/sys/net/bridge ]] && (($(docker_major a) >= 28)); then
+	# The rule for enable_icc needs br_netfilter.
+	if [[ -e /proc/sys/net/bridge ]]; then
 		says web admin:80 'it was created with enable_icc=false'
+		# Docker 27 and earlier put it into FORWARD itself.  A narrower rule there is not Docker's.
+		bridge=br-$(docker a network inspect --format '{{printf "%.12s" .Id}}' front)
+		on_host a iptables -I FORWARD -i "$bridge" -o "$bridge" -j DROP
+		says web admin:80 'it was created with enable_icc=false'
+		on_host a iptables -I FORWARD -i "$bridge" -o "$bridge" -p tcp -j DROP
+		says web admin:80 "an administrator's rule"
 	fi
+	# The two share a network, but this address is on another one.  Docker 28 would drop the packet in the raw table.
+	docker a network connect bridge web
+	docker a network connect bridge db
+	on_host a iptables -t raw -F
+	says web 172.30.2.2:80 'a rule of Docker drops the packet in chain DOCKER'
 	docker a network connect back web
 	wait_for connects web 172.30.2.77 80
 }

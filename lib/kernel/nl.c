@@ -307,20 +307,39 @@ static void process_netlink_replies(struct reply_state *state, const struct nlms
 	}
 }
 
+/*
+ * Empty a socket that has overflowed, since the kernel drops all replies to it until then.  It drops
+ * the later ones, so the first error is among those that are left.
+ */
+static void process_remaining_replies(struct reply_state *state, char *reply, uint32_t last_seq)
+{
+	ssize_t n;
+
+	while ((n = recv(nl_fd(state->nl), reply, RECV_SIZE, MSG_DONTWAIT)) >= 0 || errno == EINTR)
+		process_netlink_replies(state, (const struct nlmsghdr *)reply, (int)n, last_seq);
+	state->done = true;
+}
+
 static int nl_receive_into(struct reply_state *state, char *reply, uint32_t last_seq)
 {
 	struct nl *nl = state->nl;
 	ssize_t n;
+	int errnum;
 
 	do
 		n = mnl_socket_recvfrom(nl->sock, reply, RECV_SIZE);
 	while (n < 0 && errno == EINTR);
-	if (n < 0)
-		return err_sys(state->err, errno, "%s: wait for the kernel's reply",
-			       describe_queue(nl));
-	process_netlink_replies(state, (const struct nlmsghdr *)reply, (int)n, last_seq);
+	if (n >= 0) {
+		process_netlink_replies(state, (const struct nlmsghdr *)reply, (int)n, last_seq);
+		return 0;
+	}
+	errnum = errno;
+	if (errnum == ENOBUFS)
+		process_remaining_replies(state, reply, last_seq);
+	if (state->done && state->result < 0)
+		return 0;
 
-	return 0;
+	return err_sys(state->err, errnum, "%s: wait for the kernel's reply", describe_queue(nl));
 }
 
 /*
@@ -351,8 +370,11 @@ static struct nlmsghdr *find_message_requesting_ack(struct nl *nl)
 	return (struct nlmsghdr *)(nl->buf + nl->ack_offset);
 }
 
-/* The kernel refuses a second dump (EBUSY) until the first one has been read to its end. */
-static void drain_cancelled_dump(struct nl *nl)
+/*
+ * The kernel refuses a second dump (EBUSY) until the first one has been read to its end, and drops
+ * all replies to a socket that has overflowed until it is empty.
+ */
+static void discard_unread_replies(struct nl *nl)
 {
 	AUTO_FREE char *rest = xmalloc(RECV_SIZE);
 
@@ -361,12 +383,30 @@ static void drain_cancelled_dump(struct nl *nl)
 	nl->has_unread = false;
 }
 
+/* Send @len bytes of the queue, which begin at @messages. */
+static int send_messages(struct nl *nl, const void *messages, size_t len, struct err *e)
+{
+	ssize_t n;
+	int r;
+
+	do
+		n = mnl_socket_sendto(nl->sock, messages, len);
+	while (n < 0 && errno == EINTR);
+	if (n >= 0)
+		return 0;
+	r = err_sys(e, errno, "%s: send to the kernel", describe_queue(nl));
+	/* The kernel doubles the size that a socket asks for. */
+	if (r == -EMSGSIZE)
+		return err_advise(e, r, "; ", "raise net.core.wmem_max to %zu on the host machine",
+				  (len + NL_MSG_SPACE) / 2);
+	return r;
+}
+
 static int nl_send(struct nl *nl, struct err *e)
 {
 	const int fd = mnl_socket_get_fd(nl->sock);
 	int one = 1, want, have = 0;
 	socklen_t len = sizeof(have);
-	ssize_t n;
 
 	/* Kernels without strict checking ignore dump filters, so callers filter too. */
 	if (nl->last_msg && (nl->last_msg->nlmsg_flags & NLM_F_DUMP) == NLM_F_DUMP &&
@@ -382,13 +422,25 @@ static int nl_send(struct nl *nl, struct err *e)
 	    (getsockopt(fd, SOL_SOCKET, SO_SNDBUF, &have, &len) < 0 || have < want) &&
 	    setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &want, sizeof(want)) < 0)
 		(void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &want, sizeof(want));
-	do
-		n = mnl_socket_sendto(nl->sock, nl->buf, nl->used);
-	while (n < 0 && errno == EINTR);
-	if (n < 0)
-		return err_sys(e, errno, "%s: send to the kernel", describe_queue(nl));
 
-	return 0;
+	return send_messages(nl, nl->buf, nl->used, e);
+}
+
+/* Send each queued message by itself, and process its replies. */
+static int exchange_one_by_one(struct reply_state *state)
+{
+	struct nlmsghdr *nlh = (struct nlmsghdr *)state->nl->buf;
+	int left = (int)state->nl->used, r = 0;
+
+	for (; r == 0 && mnl_nlmsg_ok(nlh, left); nlh = mnl_nlmsg_next(nlh, &left)) {
+		nlh->nlmsg_flags |= NLM_F_ACK;
+		state->done = false;
+		r = send_messages(state->nl, nlh, nlh->nlmsg_len, state->err);
+		while (r == 0 && !state->done)
+			r = nl_receive_one(state, nlh->nlmsg_seq);
+	}
+
+	return r < 0 ? r : state->result;
 }
 
 /* Send the queue once and process all replies.  The queue is kept for a retry. */
@@ -396,7 +448,10 @@ static int nl_exchange(struct reply_state *state)
 {
 	int r = nl_send(state->nl, state->err);
 	uint32_t last_seq = find_message_requesting_ack(state->nl)->nlmsg_seq;
+	const bool is_transaction = state->nl->descriptions[0].text[0] == '\0';
 
+	if (r == -EMSGSIZE && !is_transaction)
+		return exchange_one_by_one(state);
 	while (r == 0 && !state->done && state->result != -ECANCELED)
 		r = nl_receive_one(state, last_seq);
 
@@ -441,7 +496,7 @@ int nl_query(struct nl *nl, int (*cb)(const struct nlmsghdr *nlh, void *data), v
 	int tries = 0, r;
 
 	if (dump && nl->has_unread)
-		drain_cancelled_dump(nl);
+		discard_unread_replies(nl);
 	do {
 		state = (struct reply_state){
 			.nl = nl, .cb = cb, .data = data, .err = e, .expects_one = !dump
@@ -490,6 +545,8 @@ int nl_query_batch(struct nl *nl, void (*cb)(size_t at, const struct nlmsghdr *n
 				handle_nlmsg_error(&state, nlh);
 		}
 	}
+	if (r == -ENOBUFS)
+		discard_unread_replies(nl);
 	nl_discard_queue(nl);
 
 	return r < 0 ? r : state.result;
@@ -498,7 +555,7 @@ int nl_query_batch(struct nl *nl, void (*cb)(size_t at, const struct nlmsghdr *n
 int nl_dump_begin(struct nl *nl, struct err *e)
 {
 	if (nl->has_unread)
-		drain_cancelled_dump(nl);
+		discard_unread_replies(nl);
 
 	return nl_send(nl, e);
 }

@@ -63,8 +63,12 @@ struct nlmsghdr *nl_put(struct nl *nl, uint16_t type, uint16_t flags, const char
  * @nl:		socket; its queue is empty afterwards
  * @ret_failed:	position of the message that failed first, may be NULL
  *
- * Return: 0 (also for an empty queue), or the first error that the kernel
- * reported, with the message's description and the kernel's text.
+ * In a user namespace, the send buffer cannot grow past twice net.core.wmem_max.  A longer queue is
+ * sent message by message, unless it is an nfnetlink batch.
+ *
+ * Return: 0 (also for an empty queue); the first error that the kernel reported, however many
+ * follow it, with the message's description and the kernel's text; or -EMSGSIZE for a batch that
+ * is too long, of which nothing was sent.
  */
 int nl_commit(struct nl *nl, struct err *e);
 int nl_commit_at(struct nl *nl, size_t *ret_failed, struct err *e);

@@ -163,16 +163,17 @@ static void a_queue_larger_than_the_send_buffer_is_sent_completely(void **state)
 }
 
 /* The replies overflow the receive buffer, so the kernel drops some, including the ack. */
-static void a_flood_of_errors_fails_without_hanging(void **state)
+static void a_flood_of_errors_reports_the_first(void **state)
 {
 	struct nl *nl = lab_nl(state);
 	struct err e;
-	int r;
 
 	for (uint32_t i = 0; i < 8000; i++)
 		put_addr(nl, 9999, i);
-	r = nl_commit(nl, &e);
-	assert_true(r == -ENODEV || r == -ENOBUFS);
+	assert_int_equal(nl_commit(nl, &e), -ENODEV);
+	assert_non_null(strstr(e.msg, "add address 0:"));
+	put_addr(nl, 9999, 0);
+	assert_int_equal(nl_commit(nl, &e), -ENODEV);
 	assert_true(n_links(nl) > 1);
 }
 
@@ -464,7 +465,7 @@ int main(void)
 		cmocka_unit_test(an_error_includes_the_kernels_extack_message),
 		cmocka_unit_test(a_discarded_message_is_never_sent),
 		cmocka_unit_test(a_queue_larger_than_the_send_buffer_is_sent_completely),
-		cmocka_unit_test(a_flood_of_errors_fails_without_hanging),
+		cmocka_unit_test(a_flood_of_errors_reports_the_first),
 		cmocka_unit_test(a_queue_survives_many_messages_of_full_size),
 		cmocka_unit_test(a_get_returns_one_object_or_an_error),
 		cmocka_unit_test(a_callback_stops_the_dump_and_the_socket_stays_usable),

@@ -14,6 +14,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
@@ -348,6 +349,9 @@ void conntrack_queue_delete_in_zone(struct conntrack_delete_queue *queue,
 #define RELEASE_WAIT_MS	 5000
 #define RELEASE_GRACE_MS 200
 
+/* So many requests fit a socket's default buffer, and so do their errors. */
+#define DELETES_PER_BATCH 128
+
 static int delete_entries(struct nl *nl, const struct conntrack_key *keys, size_t n, struct err *e)
 {
 	for (const struct conntrack_key *key = keys; key < keys + n; key++) {
@@ -386,10 +390,18 @@ static int delete_offloaded_entries(struct nl *nl, const struct conntrack_delete
 
 int conntrack_delete_queued(struct nl *nl, struct conntrack_delete_queue *queue, struct err *e)
 {
-	int r = delete_entries(nl, queue->list, queue->count, e);
+	bool may_be_busy = false;
+	int r = 0;
 
-	/* Only the first error is reported. */
-	if (r == -EBUSY || (r == -ENOENT && queue->has_offloaded))
+	for (size_t i = 0; r == 0 && i < queue->count; i += DELETES_PER_BATCH) {
+		r = delete_entries(nl, queue->list + i, MIN(queue->count - i, DELETES_PER_BATCH),
+				   e);
+		/* Only the first error of a batch is reported. */
+		may_be_busy |= r == -EBUSY || (r == -ENOENT && queue->has_offloaded);
+		if (r == -EBUSY || r == -ENOENT)
+			r = 0;
+	}
+	if (r == 0 && may_be_busy)
 		r = delete_offloaded_entries(nl, queue, e);
 	free(queue->list);
 	*queue = (struct conntrack_delete_queue){ .list = NULL };

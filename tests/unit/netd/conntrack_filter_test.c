@@ -362,12 +362,37 @@ static void a_busy_host_loses_the_same_entries(void **state)
 	check_all_cases(lab_nl(state), REFUSES_SECOND);
 }
 
+static int queue_entry_twice(const struct nlmsghdr *nlh, void *queue)
+{
+	struct conntrack_entry entry;
+
+	conntrack_parse_entry(nlh, &entry);
+	conntrack_queue_delete(queue, &entry);
+	conntrack_queue_delete(queue, &entry);
+
+	return 0;
+}
+
+static void entries_that_are_gone_are_no_error(void **state)
+{
+	struct conntrack_delete_queue queue = { 0 };
+	struct nl *nl = lab_nl(state);
+
+	make_host_busy(nl);
+	conntrack_put_dump(nl);
+	assert_done(nl_query(nl, queue_entry_twice, &queue, &lab_err));
+	assert_done(conntrack_delete_queued(nl, &queue, &lab_err));
+	assert_int_equal(take_census(nl).n_fillers, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(a_quiet_host_is_walked_once, lab_setup,
 						lab_teardown),
 		cmocka_unit_test_setup_teardown(a_busy_host_loses_the_same_entries, lab_setup,
+						lab_teardown),
+		cmocka_unit_test_setup_teardown(entries_that_are_gone_are_no_error, lab_setup,
 						lab_teardown),
 	};
 

@@ -204,6 +204,8 @@ Global options go before the command.
 - A plugin may print at most 1 MiB and must exit within 120 s (240 s for ADD). A plugin that exceeds either limit is killed, and the command
   fails.
 - Interface names are limited to 15 characters.
+- In a user namespace, such as an unprivileged system container, an nftables transaction is limited to twice _net.core.wmem_max_. A
+  network's allow-lists change in one transaction, and the longest do not fit Debian's default. The error gives the value to set.
 
 Other limits are on the manual page of the command, plugin or file that they apply to.
 

@@ -98,6 +98,8 @@ $(BUILD)/unit/lib/firewall_keys_test: HEDDLE_LDFLAGS += -Wl,--wrap=json_object_g
 # These tests change, fail or interrupt netlink requests.
 $(addprefix $(BUILD)/unit/lib/,bridge_vlan_test docker_bridges_test lan_isolation_test server_setup_test): HEDDLE_LDFLAGS += -Wl,--wrap=mnl_socket_sendto
 $(BUILD)/unit/netd/conntrack_filter_test: HEDDLE_LDFLAGS += -Wl,--wrap=mnl_socket_sendto -Wl,--wrap=mnl_socket_recvfrom
+# This test limits the send buffer, and looks at the state after each transaction.
+$(BUILD)/unit/lib/send_buffer_test: HEDDLE_LDFLAGS += -Wl,--wrap=setsockopt -Wl,--wrap=mnl_socket_sendto
 # These tests fake the clock.
 $(BUILD)/unit/lib/link_test $(BUILD)/unit/netd/deferred_call_test: HEDDLE_LDFLAGS += -Wl,--wrap=clock_gettime
 # This test simulates the clock, the engine and netd.

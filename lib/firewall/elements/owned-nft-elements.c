@@ -271,6 +271,51 @@ static int resolve_all_nft_key_owners(struct nl *nl, struct owned_elements *owne
 }
 
 /*
+ * Add the missing elements of one part to @b.  The items of @parts are the list twice over: first
+ * without its port mappings, then these alone.  So no port opens before its conditions and its
+ * container's other elements exist.  Return: whether the part flushes the cache of connections.
+ */
+static bool put_missing_elements(struct nft_batch *b, const struct owned_elements *owned,
+				 const struct owner *owner, const struct nft_parts *parts)
+{
+	bool flush = false;
+
+	for (size_t i = parts->begin; i < parts->end; i++) {
+		const struct owned_element *element = &owned->list[i % owned->count];
+		const struct owner *attachment = element->owner ?: owner;
+		const struct owner *tag_owner = element->shared_owner ?: attachment;
+		char counted_tag[OWNER_TAG_SIZE];
+
+		if (element->ownership == OWNERSHIP_OURS ||
+		    is_port_map(element->set) != (i >= owned->count))
+			continue;
+		owner_tag_with_count(tag_owner, element->n_dependent_elements, counted_tag);
+		nft_add_elem(b, element->set, &element->key,
+			     element->data.len ? &element->data : NULL,
+			     element->n_dependent_elements ? counted_tag : tag_owner->tag);
+		flush |= ruleset_set_invalidates_cache(element->set);
+	}
+	/* Established connections must pass the rules again, since they may now be forbidden or marked. */
+	if (flush)
+		nft_flush_set(b, &ruleset_established_cache);
+
+	return flush;
+}
+
+/* Delete @owner's elements that the lookup had not found.  A port is listed before its conditions. */
+static void undo_added_parts(struct nl *nl, const struct owned_elements *owned,
+			     const struct owner *owner)
+{
+	AUTO(owned_elements_clear) struct owned_elements added = { 0 };
+
+	for (size_t i = 0; i < owned->count; i++)
+		if (owned->list[i].ownership != OWNERSHIP_OURS)
+			owned_elements_append_value(&added, owned->list[i].set, &owned->list[i].key,
+						    NULL);
+	(void)owned_elements_release(nl, &added, element_filter_by_owner(owner), NULL);
+}
+
+/*
  * The kernel refuses a key that exists, so only a batch that creates the table has to be bound to
  * the generation.
  */
@@ -278,6 +323,7 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 				      struct owned_elements *owned, const struct owner *owner,
 				      bool skip_lookup, struct err *e)
 {
+	struct nft_parts parts = { .count = 2 * owned->count };
 	struct ruleset_state view;
 	bool flush = false;
 	struct nft_batch b;
@@ -296,26 +342,19 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 			return r;
 	}
 
-	nft_begin_batch(&b, nl, view.is_complete_and_usable ? 0 : genid);
-	ruleset_build(&b, rs, &view);
-	for (size_t i = 0; i < owned->count; i++) {
-		const struct owned_element *element = &owned->list[i];
-		const struct owner *attachment = element->owner ?: owner;
-		const struct owner *tag_owner = element->shared_owner ?: attachment;
-		char counted_tag[OWNER_TAG_SIZE];
-
-		if (element->ownership == OWNERSHIP_OURS)
-			continue;
-		owner_tag_with_count(tag_owner, element->n_dependent_elements, counted_tag);
-		nft_add_elem(&b, element->set, &element->key,
-			     element->data.len ? &element->data : NULL,
-			     element->n_dependent_elements ? counted_tag : tag_owner->tag);
-		flush |= ruleset_set_invalidates_cache(element->set);
-	}
-	/* Established connections must pass the rules again, since they may now be forbidden or marked. */
-	if (flush)
-		nft_flush_set(&b, &ruleset_established_cache);
-	r = nft_commit(&b, e);
+	parts.genid = view.is_complete_and_usable ? 0 : genid;
+	do {
+		nft_begin_part(&b, nl, &parts);
+		if (parts.begin == 0)
+			ruleset_build(&b, rs, &view);
+		flush |= put_missing_elements(&b, owned, owner, &parts);
+		r = nft_commit_part(&b, &parts, e);
+	} while (r > 0 && !skip_lookup);
+	/* No part may be added before a lookup has ruled out a conflict in the others. */
+	if (r > 0)
+		return -ERESTART;
+	if (r < 0 && parts.begin > 0)
+		undo_added_parts(nl, owned, owner);
 	if (r == 0 && flush)
 		return fastpath_flush_flowtable(nl, e);
 

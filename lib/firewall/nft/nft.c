@@ -15,6 +15,7 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/err.h"
 #include "lib/base/ip.h"
@@ -134,6 +135,30 @@ int nft_commit(struct nft_batch *b, struct err *e)
 	put_batch_end(b);
 
 	return nl_commit(b->nl, e);
+}
+
+void nft_begin_part(struct nft_batch *b, struct nl *nl, struct nft_parts *parts)
+{
+	parts->end = MIN(parts->begin + (parts->max_items ?: parts->count), parts->count);
+	nft_begin_batch(b, nl, parts->genid);
+}
+
+int nft_commit_part(struct nft_batch *b, struct nft_parts *parts, struct err *e)
+{
+	const int r = nft_commit(b, e);
+
+	if (r == -EMSGSIZE && parts->end - parts->begin > 1) {
+		parts->max_items = (parts->end - parts->begin) / 2;
+		return 1;
+	}
+	if (r < 0)
+		return r;
+	/* Each transaction starts the next generation, and none has the number 0. */
+	if (parts->genid && b->n_messages > 0)
+		parts->genid = parts->genid + 1 ?: 1;
+	parts->begin = parts->end;
+
+	return parts->begin < parts->count;
 }
 
 int nft_confirm_genid(struct nl *nl, uint32_t genid, struct err *e)

@@ -211,10 +211,35 @@ void nft_begin_counting_rules(struct nft_batch *b, struct nft_use *uses, size_t 
  * nft_commit() - send the batch in one sendmsg() and wait for the result
  * @b: the batch, which cannot be used afterwards
  *
- * Return: 0, also for an empty batch; -ERESTART if the generation has changed; or the first error
- * of a message, with its description.  On failure nothing was changed.
+ * Return: 0, also for an empty batch; -ERESTART if the generation has changed; -EMSGSIZE if the batch
+ * does not fit the socket (nl.h); or the first error of a message, with its description.  On failure
+ * nothing was changed.
  */
 int nft_commit(struct nft_batch *b, struct err *e);
+
+/*
+ * A change of @count items, such as ports, that is safe to interrupt between any two.  It is one
+ * transaction, unless the kernel refuses that as too long for the socket.
+ *
+ *	struct nft_parts parts = { .count = n, .genid = genid };
+ *
+ *	do {
+ *		nft_begin_part(&b, nl, &parts);
+ *		for (size_t i = parts.begin; i < parts.end; i++)
+ *			…
+ *		r = nft_commit_part(&b, &parts, e);
+ *	} while (r > 0);
+ */
+struct nft_parts {
+	size_t count;
+	uint32_t genid;	   /* as for nft_begin_batch(); any other change between two parts counts */
+	size_t begin, end; /* the items of this part; those before @begin are committed */
+	size_t max_items;  /* per part; 0: no limit so far */
+};
+
+void nft_begin_part(struct nft_batch *b, struct nl *nl, struct nft_parts *parts);
+/* Return: 1 if a part has to follow, or as nft_commit().  A failure leaves the earlier parts. */
+int nft_commit_part(struct nft_batch *b, struct nft_parts *parts, struct err *e);
 
 /**
  * nft_confirm_genid() - wait for a transaction that is in progress, then compare the generation

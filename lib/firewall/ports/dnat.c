@@ -451,9 +451,9 @@ static int try_hand_over_shared_elements(struct nl *nl, const struct owned_eleme
 {
 	AUTO(owned_elements_clear) struct owned_elements handed_over = { 0 };
 	struct nft_elem port, existing;
+	struct nft_parts parts = { 0 };
 	struct nft_batch b;
-	uint32_t genid;
-	int r = nft_get_genid(nl, &genid, e);
+	int r = nft_get_genid(nl, &parts.genid, e);
 
 	for (size_t i = 0; r >= 0 && i < released->count; i++) {
 		const struct owned_element *element = &released->list[i];
@@ -469,14 +469,18 @@ static int try_hand_over_shared_elements(struct nl *nl, const struct owned_eleme
 		owned_elements_append_value(&handed_over, element->set, &element->key, NULL);
 		memcpy(handed_over.list[handed_over.count - 1].tag, port.comment, OWNER_TAG_SIZE);
 	}
-	if (r < 0)
-		return r;
-	nft_begin_batch(&b, nl, genid);
-	for (size_t i = 0; i < handed_over.count; i++)
-		nft_add_elem(&b, handed_over.list[i].set, &handed_over.list[i].key, NULL,
-			     handed_over.list[i].tag);
+	if (r < 0 || handed_over.count == 0)
+		return r < 0 ? r : 0;
+	parts.count = handed_over.count;
+	do {
+		nft_begin_part(&b, nl, &parts);
+		for (size_t i = parts.begin; i < parts.end; i++)
+			nft_add_elem(&b, handed_over.list[i].set, &handed_over.list[i].key, NULL,
+				     handed_over.list[i].tag);
+		r = nft_commit_part(&b, &parts, e);
+	} while (r > 0);
 
-	return nft_commit(&b, e);
+	return r;
 }
 
 /* Give the shared elements that were just released to the siblings that now hold their ports. */

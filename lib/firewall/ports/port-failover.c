@@ -281,31 +281,36 @@ static int find_ports_to_take_over(struct nl *nl, const struct owned_elements *o
 	return r < 0 ? r : 0;
 }
 
+static void put_port_takeover(struct nft_batch *b, const struct sibling_port *port)
+{
+	nft_del_elem(b, port->sets->port_map, &port->key);
+	if (port->has_conditions)
+		nft_del_elem(b, port->sets->conditions, &port->key);
+	if (port->switches_role)
+		nft_add_elem(b, port->sets->standby_map, &port->standby_key, &port->standby_data,
+			     port->tag);
+}
+
 static int try_take_over_ports(struct nl *nl, const struct owned_elements *owned,
 			       const struct publish *p, struct err *e)
 {
 	AUTO(sibling_ports_clear) struct sibling_ports outranked = { 0 };
+	struct nft_parts parts = { 0 };
 	struct nft_batch b;
-	uint32_t genid;
-	int r = nft_get_genid(nl, &genid, e);
+	int r = nft_get_genid(nl, &parts.genid, e);
 
 	if (r < 0)
 		return r;
 	r = find_ports_to_take_over(nl, owned, p, &outranked, e);
 	if (r < 0 || outranked.count == 0)
 		return r;
-	nft_begin_batch(&b, nl, genid);
-	for (size_t i = 0; i < outranked.count; i++) {
-		const struct sibling_port *port = &outranked.list[i];
-
-		nft_del_elem(&b, port->sets->port_map, &port->key);
-		if (port->has_conditions)
-			nft_del_elem(&b, port->sets->conditions, &port->key);
-		if (port->switches_role)
-			nft_add_elem(&b, port->sets->standby_map, &port->standby_key,
-				     &port->standby_data, port->tag);
-	}
-	r = nft_commit(&b, e);
+	parts.count = outranked.count;
+	do {
+		nft_begin_part(&b, nl, &parts);
+		for (size_t i = parts.begin; i < parts.end; i++)
+			put_port_takeover(&b, &outranked.list[i]);
+		r = nft_commit_part(&b, &parts, e);
+	} while (r > 0);
 
 	return r < 0 ? r : (int)outranked.count;
 }
@@ -418,6 +423,14 @@ static int select_ports_to_promote(struct nl *nl, struct sibling_ports *ports,
 	return r < 0 ? r : 0;
 }
 
+static void put_port_failover(struct nft_batch *b, const struct sibling_port *port)
+{
+	if (port->is_own || port->switches_role)
+		nft_del_elem(b, port->sets->standby_map, &port->standby_key);
+	if (port->switches_role)
+		nft_add_elem(b, port->sets->port_map, &port->key, &port->data, port->tag);
+}
+
 /* Most containers have one network, so the generation is read only if there are standby ports. */
 static int try_fail_over_ports(struct nl *nl, const struct publish *p, uint32_t *genid,
 			       struct err *e)
@@ -426,6 +439,7 @@ static int try_fail_over_ports(struct nl *nl, const struct publish *p, uint32_t 
 						       &ruleset_standby_port6,
 						       &ruleset_standby_port6_to_ipv4 };
 	AUTO(sibling_ports_clear) struct sibling_ports ports = { 0 };
+	struct nft_parts parts = { .genid = *genid };
 	struct nft_batch b;
 	int r = 0;
 
@@ -441,17 +455,14 @@ static int try_fail_over_ports(struct nl *nl, const struct publish *p, uint32_t 
 	r = select_ports_to_promote(nl, &ports, p, e);
 	if (r < 0)
 		return r;
-	nft_begin_batch(&b, nl, *genid);
-	for (size_t i = 0; i < ports.count; i++) {
-		const struct sibling_port *port = &ports.list[i];
-
-		if (port->is_own || port->switches_role)
-			nft_del_elem(&b, port->sets->standby_map, &port->standby_key);
-		if (port->switches_role)
-			nft_add_elem(&b, port->sets->port_map, &port->key, &port->data, port->tag);
-	}
 	*genid = 0;
-	r = nft_commit(&b, e);
+	parts.count = ports.count;
+	do {
+		nft_begin_part(&b, nl, &parts);
+		for (size_t i = parts.begin; i < parts.end; i++)
+			put_port_failover(&b, &ports.list[i]);
+		r = nft_commit_part(&b, &parts, e);
+	} while (r > 0);
 
 	return r < 0 ? r : 1;
 }

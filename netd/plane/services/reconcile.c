@@ -51,28 +51,35 @@ static bool nft_element_enables_dnat(const struct element *el)
 /* A replaced element is deleted and added in one transaction: no packet sees it missing. */
 static int send_nft_element_batch(struct load_balancer *lb, struct err *e)
 {
-	struct element *list[BATCH], *el;
+	struct element *list[BATCH] = { NULL }, *el;
+	struct nft_parts parts = { 0 };
 	struct nft_batch batch;
-	size_t n = 0;
 	int r;
 
-	while (n < BATCH && (el = elements_dequeue_for_nft_sync(&lb->elements))) {
-		list[n++] = el;
+	while (parts.count < BATCH && (el = elements_dequeue_for_nft_sync(&lb->elements))) {
+		list[parts.count++] = el;
 		if (nft_element_enables_dnat(el))
 			lb_queue_pre_dnat_flow_flush(lb);
 	}
-	nft_begin_batch(&batch, lb->nft, 0);
-	for (size_t i = 0; i < n; i++)
-		if (nft_element_needs_add(list[i]) && element_jumps_to_backend_chain(list[i]))
-			lb_add_backend_chain(&lb->selector_chains, &batch,
-					     (const char *)list[i]->data);
-	for (size_t i = 0; i < n; i++)
-		element_put_nft_delete(&batch, lb_maps[list[i]->map_id], list[i]);
-	for (size_t i = 0; i < n; i++)
-		element_put_nft_add(&batch, lb_maps[list[i]->map_id], list[i]);
-	r = nft_commit(&batch, e);
-	for (size_t i = 0; i < n; i++) {
-		if (r == 0)
+	do {
+		const size_t n_chains = lb->selector_chains.count;
+
+		nft_begin_part(&batch, lb->nft, &parts);
+		for (size_t i = parts.begin; i < parts.end; i++)
+			if (nft_element_needs_add(list[i]) &&
+			    element_jumps_to_backend_chain(list[i]))
+				lb_add_backend_chain(&lb->selector_chains, &batch,
+						     (const char *)list[i]->data);
+		for (size_t i = parts.begin; i < parts.end; i++)
+			element_put_nft_delete(&batch, lb_maps[list[i]->map_id], list[i]);
+		for (size_t i = parts.begin; i < parts.end; i++)
+			element_put_nft_add(&batch, lb_maps[list[i]->map_id], list[i]);
+		r = nft_commit_part(&batch, &parts, e);
+		if (parts.begin < parts.end) /* refused, and its new chains with it */
+			lb->selector_chains.count = n_chains;
+	} while (r > 0);
+	for (size_t i = 0; i < parts.count; i++) {
+		if (i < parts.begin)
 			elements_mark_committed(&lb->elements, list[i]);
 		else
 			elements_requeue_for_nft_sync(&lb->elements, list[i]);

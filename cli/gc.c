@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "cli/commands.h"
-#include "host/attachments/applied-config.h"
 #include "host/networks/store.h"
 #include "cli/print/subcommand-args.h"
 #include "host/gc/dead-attachments.h"
@@ -204,8 +203,13 @@ int command_gc(const struct host_conf *host_conf, struct command_line *line, str
 				   remove_stale_resources(host_conf, c.only_heddle_networks,
 							  leftovers, kept, &step_error),
 				   &step_error);
+		r = err_keep_first(r, e,
+				   gc_files_of_absent_networks(host_conf, &store, &step_error),
+				   &step_error);
+		cleanup_fd(&lock);
+		r = err_keep_first(r, e, gc_removed_cluster_networks(host_conf, &step_error),
+				   &step_error);
 		allow_log_prune();
-		applied_config_remove_stale(host_conf, &store);
 		progress_bar_hide(&progress);
 		if (r < 0)
 			status = command_error(e);

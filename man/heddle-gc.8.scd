@@ -30,14 +30,17 @@ removes, in this order:
   lease, the nftables elements, the *bandwidth* qdisc and the *tuning* backup.
 . State that heddle cannot trace to an attachment: that of third-party plugins, and of *dhcp*, *overlay* and some other heddle plugins.
   *gc* runs CNI GC on these plugins with the list of attachments to keep. This step covers only networks that heddle, Podman or nerdctl created.
-. Bridges whose network no longer exists. A bridge is kept if it has ports, if you have stacked a VLAN or macvlan interface on it, or if
-  you named it with com.docker.network.bridge.name.
+. Bridges whose network no longer exists, with their allow-lists. A bridge is kept if it has ports, if you have stacked a VLAN or macvlan
+  interface on it, or if you named it with com.docker.network.bridge.name.
 . Host access devices (*heddle-macvlan*(8)) whose network no longer exists, and that lead to no container.
 . Container rules that came back from a saved firewall configuration: iptables rules restored by *netfilter-persistent* or
   *iptables-restore*, and firewalld sources saved by *firewall-cmd --runtime-to-permanent*.
 . Kubernetes NetworkPolicy rules, once no network and no running pod uses *heddle-policy*(8).
+. The recorded lookups and the lease directory of a network that has neither a file nor an attachment. The directory is kept if it has a
+  lease, or if heddle's *host-local* has never used it.
+. What the watcher has not yet removed of a cluster network ("Removed networks" in *heddle-repair*(8)).
 
-On a terminal, *gc* shows a progress bar.
+The output does not list the last two. On a terminal, *gc* shows a progress bar.
 
 # LIVENESS
 

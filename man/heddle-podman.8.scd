@@ -14,7 +14,8 @@ The driver is a netavark plugin for Podman 5 and later. _/usr/share/doc/heddle/p
 traffic.
 
 heddle reads the network from Podman's file, _/etc/containers/networks/NETWORK.json_. *podman network rm* does not call the driver, so heddle
-deletes the bridge when the last container leaves. *heddle-repair*(8) registers other networks with Podman.
+deletes the bridge when the last container leaves. *heddle-repair*(8) removes the rest of a removed network, and registers other networks
+with Podman.
 
 heddle follows _network_config_dir_ in _containers.conf_, and a rootless user's _graphroot_ or _rootless_storage_path_ in _storage.conf_.
 Restart heddle's services after you change them. It does not see a directory that only Podman's command line or conda-forge's own

@@ -238,6 +238,17 @@ logged after the second attempt, and again only if the reason changes. The watch
 If the same repair is needed more than 6 times, at intervals of less than 10 seconds, the watcher logs the problem and delays further
 repairs of that container by 1 to 30 seconds.
 
+## Removed networks
+
+The watcher removes a network's bridge, rules, recorded lookups and empty lease directory from this host in two cases:
+
+- Podman has removed a network that it created, and no other engine needs it.
+- netd confirms that it no longer has a cluster network, after *heddle network rm* on any node or after *heddle cluster leave*. The watcher
+  waits until netd runs, the network's last container has left, and its bridge has no ports.
+
+Nothing is removed if another network has the same name by then. A bridge stays if heddle did not create it on this host, or if another
+config names it. A lease always stays. If a network's file is absent for any other reason, its leftovers wait for *heddle-gc*(8).
+
 ## The transit filter
 
 While it runs, the watcher keeps the host from routing between its other interfaces, unless *net.ipv4.ip_forward* is 1. See "Between the host's

@@ -15,6 +15,7 @@
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/result-cache.h"
 #include "host/base/paths.h"
+#include "host/networks/cluster-network.h"
 #include "host/networks/foreign-bridge.h"
 #include "host/networks/store.h"
 #include "ipam/lease.h"
@@ -105,18 +106,33 @@ int applied_config_write(const struct host_conf *host_conf, const char *network,
 	return 0;
 }
 
-void applied_config_remove_stale(const struct host_conf *host_conf, const struct store *s)
+void applied_config_remove(const struct host_conf *host_conf, const char *network)
+{
+	AUTO_FREE char *name = format_record_name(host_conf, network);
+	AUTO_FREE char *path = xasprintf(RECORD_DIR "/%s", name);
+
+	(void)unlink(path);
+}
+
+void applied_config_remove_stale(const struct host_conf *host_conf, const struct store *s,
+				 json_t *of_cluster)
 {
 	AUTO_FREE char *prefix = format_record_name(host_conf, "");
 	AUTO_DIR DIR *dir = opendir(RECORD_DIR);
 	const size_t len = strlen(prefix);
-	const struct dirent *file;
 
-	while (dir && (file = readdir(dir)))
-		if (strncmp(file->d_name, prefix, len) == 0 &&
-		    !store_network_by_name(s, file->d_name + len) &&
-		    cache_has_network_entries(host_conf, file->d_name + len, NULL) == 0)
+	for (const struct dirent *file; dir && (file = readdir(dir));) {
+		AUTO(applied_config_clear) struct applied_config record = { 0 };
+
+		if (strncmp(file->d_name, prefix, len) != 0 ||
+		    store_network_by_name(s, file->d_name + len))
+			continue;
+		applied_config_read(host_conf, file->d_name + len, &record);
+		if (is_managed_by_netd(&(struct network){ .conflist = record.conf }))
+			(void)json_array_append(of_cluster, record.conf);
+		else if (cache_has_network_entries(host_conf, file->d_name + len, NULL) == 0)
 			(void)unlinkat(dirfd(dir), file->d_name, 0);
+	}
 }
 
 bool applied_config_is_held(const struct applied_config *record, const struct network *net,

@@ -54,8 +54,14 @@ void applied_config_clear(struct applied_config *record);
 int applied_config_write(const struct host_conf *host_conf, const char *network,
 			 const struct applied_config *record, struct err *e);
 
-/* Removes the records of networks that have neither a file in @s nor an attachment. */
-void applied_config_remove_stale(const struct host_conf *host_conf, const struct store *s);
+void applied_config_remove(const struct host_conf *host_conf, const char *network);
+
+/*
+ * Removes the records of networks that have neither a file in @s nor an attachment.  That of a cluster
+ * network stays for its clean-up, and its conflist is added to the array @of_cluster, which may be NULL.
+ */
+void applied_config_remove_stale(const struct host_conf *host_conf, const struct store *s,
+				 json_t *of_cluster);
 
 /* Whether automatic repair must not apply @net's file to @entry. */
 bool applied_config_is_held(const struct applied_config *record, const struct network *net,

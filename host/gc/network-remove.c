@@ -3,33 +3,23 @@
 #include "host/gc/network-remove.h"
 
 #include <errno.h>
-#include <linux/netlink.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "host/attachments/result-cache.h"
-#include "host/networks/bridge.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/hook-attached-containers.h"
+#include "host/networks/leftovers.h"
 #include "host/networks/podman-mirror.h"
 #include "host/networks/cluster-network.h"
 #include "host/gc/dead-attachments.h"
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
-#include "ipam/lease.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/host-access/device.h"
-#include "lib/names/address-record.h"
-#include "lib/names/lookup-log.h"
-#include "lib/base/file.h"
 #include "lib/base/text.h"
-#include "lib/interface/vlan-parent.h"
-#include "lib/firewall/lists/allow-logger.h"
-#include "lib/kernel/link.h"
-#include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
 
 int network_remover_open(struct network_remover *remover, const struct host_conf *host_conf,
@@ -132,97 +122,7 @@ static int exclude_new_endpoints(const struct network_remover *remover, const st
 	return refuse_if_active_endpoints(&current, net, e);
 }
 
-/* ---- leases -------------------------------------------------------------- */
-
-/* Files of host-local that are not leases. */
-static bool is_ipam_metadata_file(const char *name)
-{
-	return strcmp(name, "lock") == 0 || strcmp(name, LEASE_INDEX_NAME) == 0 ||
-	       strncmp(name, "last_reserved_ip.", 17) == 0;
-}
-
-static int remove_empty_lease_dir(const struct network *net, struct err *e)
-{
-	AUTO(lease_store_close) struct lease_store s = LEASE_CLOSED;
-	int r = lease_store_open(&s, network_get_lease_dir(net), net->name, LEASE_CHANGE,
-				 LEASE_LOCK_MS, e);
-	AUTO_DIR DIR *dir = NULL;
-	const struct dirent *d;
-	bool has_other_files = false;
-
-	if (r < 0)
-		return r == -ENOENT ? 0 : r;
-
-	/* Keeps a directory that has leases or foreign files. */
-	dir = opendir(s.path);
-	if (!dir)
-		return err_sys(e, errno, "list %s", s.path);
-	while ((d = readdir(dir)))
-		has_other_files |= !is_ipam_metadata_file(d->d_name) &&
-				   strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0;
-	rewinddir(dir);
-	while (!has_other_files && (d = readdir(dir)))
-		(void)unlinkat(dirfd(dir), d->d_name, 0);
-	if (!has_other_files && rmdir(s.path) < 0 && errno != ENOENT && errno != ENOTEMPTY)
-		return err_sys(e, errno, "remove %s", s.path);
-
-	return 0;
-}
-
 /* ---- remove -------------------------------------------------------------- */
-
-/* Removes the VLAN parent interface of a macvlan network, if heddle created it. */
-static int remove_vlan_parent(const struct store *s, const struct network *net, struct err *e)
-{
-	AUTO(nl_closep) struct nl *nl = NULL;
-	struct link link;
-	int r;
-
-	if (!net->bridge_or_parent || !network_is_macvlan(net))
-		return 0;
-	/* Another network that still exists may use the same interface. */
-	for (size_t i = 0; i < s->n_networks; i++) {
-		const struct network *other = &s->networks[i];
-
-		if (strcmp(other->name, net->name) != 0 && other->bridge_or_parent &&
-		    strcmp(other->bridge_or_parent, net->bridge_or_parent) == 0 &&
-		    other->conflist_path && access(other->conflist_path, F_OK) == 0)
-			return 0;
-	}
-	r = nl_open(NETLINK_ROUTE, &nl, e);
-	if (r < 0)
-		return r;
-	r = link_get(nl, net->bridge_or_parent, &link, e);
-	if (r < 0)
-		return r == -ENODEV ? 0 : r;
-
-	if (strcmp(link.alias, VLAN_CREATED_ALIAS) != 0)
-		return 0;
-	return link_del_async(nl, link.index, e);
-}
-
-static int remove_network_interfaces(const struct store *s, const struct network *net,
-				     struct err *e)
-{
-	struct bridge_users users;
-	int r = bridge_remove(net, &users, e);
-
-	if (r < 0)
-		return r;
-	if (users.n_ports > 0)
-		notice_warn("the bridge %s is kept: it still has %zu port%s", net->bridge_or_parent,
-			    users.n_ports, users.n_ports == 1 ? "" : "s");
-	else if (*users.upper_ifname)
-		notice_warn("the bridge %s is kept: the interface %s is stacked on it",
-			    net->bridge_or_parent, users.upper_ifname);
-	if (network_is_macvlan(net)) {
-		r = host_access_remove(net->name, e);
-		if (r < 0)
-			return r;
-	}
-
-	return remove_vlan_parent(s, net, e);
-}
 
 int network_remover_remove(const struct network_remover *remover, const struct network *net,
 			   struct err *e)
@@ -240,9 +140,7 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	r = exclude_new_endpoints(remover, net, &lock, e);
 	if (r < 0)
 		return r;
-	address_record_remove(net->name);
-	lookup_log_remove(net->name);
-	allow_logger_set_mode(net->name, ALLOW_LOG_NO_LIST);
+	leftovers_remove_lookups(net->name);
 	if (net->origin == NETWORK_OURS && !net->config_only &&
 	    is_cluster_network(remover->host_conf, net)) {
 		if (gc_remove_dead_attachments(&c, net, &why) < 0)
@@ -265,10 +163,7 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	 */
 	if (gc_one_network(&c, net, &pause, &why) < 0)
 		notice_warn_error(&why);
-	r = remove_network_interfaces(&remover->store, net, e);
-	if (r < 0)
-		return r;
-	r = remove_empty_lease_dir(net, e);
+	r = leftovers_remove(&remover->store, net, e);
 	if (r < 0)
 		return r;
 	gc_resume_cni_adds(&pause);

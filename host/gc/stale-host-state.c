@@ -8,18 +8,26 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host/attachments/applied-config.h"
 #include "host/attachments/plugin-chain.h"
 #include "host/attachments/resolv-conf.h"
+#include "host/gc/dead-attachments.h"
+#include "host/networks/cluster-network.h"
+#include "host/networks/conf-file.h"
 #include "host/networks/draft-conf-dir.h"
-#include "host/networks/store.h"
+#include "host/networks/hook-attached-containers.h"
+#include "host/networks/leftovers.h"
 #include "host/inventory/inventory.h"
 #include "host/base/paths.h"
+#include "ipam/lease.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
+#include "lib/cni/attach-record.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/pod-registry.h"
@@ -28,6 +36,8 @@
 #include "lib/firewall/coexist/firewalld.h"
 #include "lib/firewall/forward/forward-policy-iptables.h"
 #include "lib/firewall/forward/masquerade.h"
+#include "lib/firewall/lists/allow-bridge.h"
+#include "lib/firewall/lists/icc-chain.h"
 #include "lib/firewall/nft/table-names.h"
 #include "lib/firewall/ports/dnat-iptables.h"
 #include "lib/host-access/device.h"
@@ -36,7 +46,9 @@
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
+#include "lib/names/lookup-log.h"
 #include "lib/network/conflist.h"
+#include "lib/network/validate.h"
 
 #define RULE	     "iptables rule"
 #define SOURCE	     "firewalld source"
@@ -492,6 +504,20 @@ int gc_find_stale_host_state(const struct host_conf *host_conf, const struct sto
 
 /* ---- removing -------------------------------------------------------------------- */
 
+/* Deletes @bridge and its rules.  Those then match nothing, so their errors are ignored. */
+static int delete_orphaned_bridge(struct nl *nl, const struct link *bridge, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nft = NULL;
+	const int r = link_del_async(nl, bridge->index, e);
+
+	if (r == 0 && nl_open(NETLINK_NETFILTER, &nft, NULL) == 0) {
+		(void)allow_bridge_prune(nft, NULL);
+		(void)icc_chain_remove(bridge->name, NULL);
+	}
+
+	return r;
+}
+
 int gc_remove_stale_host_state(const struct host_conf *host_conf, json_t *stale, struct err *e)
 {
 	int first_error = 0;
@@ -520,7 +546,7 @@ int gc_remove_stale_host_state(const struct host_conf *host_conf, json_t *stale,
 				r = in_use =
 					bridge_find_users(nl, &link, true, &users, &step_error);
 			if (r == 0)
-				r = link_del_async(nl, link.index, &step_error);
+				r = delete_orphaned_bridge(nl, &link, &step_error);
 		}
 		r = r == -ENODEV ? 0 : r;
 		first_error = err_keep_first(first_error, e, r < 0 ? r : 0, &step_error);
@@ -531,4 +557,81 @@ int gc_remove_stale_host_state(const struct host_conf *host_conf, json_t *stale,
 	}
 
 	return first_error;
+}
+
+/* ---- networks without a file ----------------------------------------------------- */
+
+int gc_removed_cluster_networks(const struct host_conf *host_conf, struct err *e)
+{
+	AUTO(store_clear) struct store s = { 0 };
+	AUTO_JSON json_t *conflists = json_array();
+	AUTO_FD int lock = store_lock_for_reading(host_conf, e);
+	int r = lock < 0 ? lock : store_load_skip_bridge_subnet(host_conf, &s, e), result;
+	struct err why;
+	json_t *conf;
+	size_t i;
+
+	if (r == 0)
+		applied_config_remove_stale(host_conf, &s, conflists);
+	json_array_foreach(conflists, i, conf) {
+		AUTO(network_clear) struct network net = { 0 };
+
+		if (network_from_conflist(conf, "", &net, NULL) < 0 ||
+		    cache_has_network_entries(host_conf, net.name, NULL) != 0 ||
+		    !cluster_network_is_gone(host_conf, &net))
+			continue;
+		result = leftovers_release(&s, &net, &why);
+		if (result > 0) {
+			hook_users_remove_network(host_conf, net.name);
+			applied_config_remove(host_conf, net.name);
+		} else if (result != -EBUSY) {
+			r = err_keep_first(r, e, result, &why);
+		}
+	}
+
+	return r;
+}
+
+/* Removes the lookups and the empty lease directory of @name, unless that network may exist. */
+static int remove_network_files(const struct host_conf *host_conf, const struct store *s,
+				const char *data_dir, const char *name, struct err *e)
+{
+	AUTO(gc_resume_cni_adds) struct add_pause pause = ADD_PAUSE_NONE;
+	AUTO(attach_record_keys_clear) struct attach_record_keys adds = { 0 };
+	AUTO_FREE char *index = xasprintf("%s/%s/" LEASE_INDEX_NAME, data_dir, name);
+	int r;
+
+	if (network_check_name(name, NULL) < 0 || store_network_by_name(s, name) ||
+	    store_may_have_unreadable(s, name))
+		return 0;
+	attach_record_list(name, &adds);
+	if (adds.count > 0 || cache_has_network_entries(host_conf, name, NULL) != 0)
+		return 0;
+	leftovers_remove_lookups(name);
+	/* Only heddle's host-local writes an index. */
+	if (access(index, F_OK) < 0)
+		return 0;
+	/* A runtime with another config directory may still use the network. */
+	r = gc_pause_cni_adds(host_conf, &pause, e);
+	if (r < 0)
+		return r;
+
+	return leftovers_remove_lease_dir(data_dir, name, e);
+}
+
+int gc_files_of_absent_networks(const struct host_conf *host_conf, const struct store *s,
+				struct err *e)
+{
+	AUTO_FREE char *data_dir = store_get_lease_dir(host_conf);
+	const char *const paths[] = { data_dir, lookup_log_dir() };
+	int r = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(paths) && !is_draft_conf_dir(host_conf); i++) {
+		AUTO_DIR DIR *dir = opendir(paths[i]);
+
+		for (const struct dirent *d; r == 0 && dir && (d = readdir(dir));)
+			r = remove_network_files(host_conf, s, data_dir, d->d_name, e);
+	}
+
+	return r;
 }

@@ -47,6 +47,13 @@ int gc_find_stale_host_state(const struct host_conf *host_conf, const struct sto
  */
 int gc_remove_stale_host_state(const struct host_conf *host_conf, json_t *stale, struct err *e);
 
+/* Takes store_lock(), and releases the networks that netd no longer has.  Return: 0 or an errno. */
+int gc_removed_cluster_networks(const struct host_conf *host_conf, struct err *e);
+
+/* Removes the lookups and empty lease directories of unused networks that @s lacks.  Return: as above. */
+int gc_files_of_absent_networks(const struct host_conf *host_conf, const struct store *s,
+				struct err *e);
+
 /* Whether any network uses the `policy` plugin, chained or built into another plugin. */
 bool policy_table_is_wanted(const struct store *store);
 

@@ -101,6 +101,26 @@ int cluster_network_remove_by_id(const struct host_conf *host_conf, const char *
 				 NULL, e);
 }
 
+bool cluster_network_is_gone(const struct host_conf *host_conf, const struct network *net)
+{
+	const char *id = json_text(json_object_get(net->conflist, "heddle"), "netd");
+	AUTO_JSON json_t *status = NULL, *list = NULL;
+	const json_t *cluster, *item;
+	size_t i;
+
+	if (netd_request_send(host_conf, "status", json_object(), LIST_MS, &status, NULL) < 0 ||
+	    netd_request_send(host_conf, "network.list", json_object(), LIST_MS, &list, NULL) < 0)
+		return false;
+	json_array_foreach(json_object_get(list, "networks"), i, item)
+		if (strcmp(json_text(item, "id"), id) == 0)
+			return false;
+	cluster = json_object_get(status, "cluster");
+
+	/* A member lists no networks until it is up. */
+	return strcmp(json_text(cluster, "phase"), "up") == 0 ||
+	       json_is_false(json_object_get(cluster, "member"));
+}
+
 void cluster_network_report_repaired(const struct host_conf *host_conf, const struct network *net)
 {
 	const json_t *metadata = json_object_get(net->conflist, "heddle");

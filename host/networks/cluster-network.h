@@ -70,6 +70,9 @@ bool is_cluster_network_id(const char *ref);
 int cluster_network_remove_by_id(const struct host_conf *host_conf, const char *id, bool force,
 				 struct err *e);
 
+/* Whether netd answers, and confirms that it no longer has the ID in the conflist of @net. */
+bool cluster_network_is_gone(const struct host_conf *host_conf, const struct network *net);
+
 /*
  * Tell netd that this host's containers follow the conflist of @net, so that the other nodes count
  * its settings as applied here.  Does nothing unless @net is a cluster network that was updated.

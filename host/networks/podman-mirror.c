@@ -11,12 +11,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "host/networks/bridge.h"
 #include "host/networks/cluster-network.h"
 #include "host/networks/cluster-obstacles.h"
 #include "host/networks/draft-conf-dir.h"
+#include "host/networks/leftovers.h"
 #include "host/networks/netavark.h"
-#include "host/networks/create.h"
 #include "host/networks/ownership.h"
 #include "host/networks/container-references.h"
 #include "host/networks/store.h"
@@ -211,23 +210,28 @@ static void update_podman_network_backup(const struct host_conf *host_conf,
 		save_podman_network(dir, net->name, doc, true);
 }
 
-/* For run_in_child().  Return: 1 if the bridge stays because it has ports. */
-static int remove_bridge_unless_used(const void *net)
-{
-	struct bridge_users users;
+struct removed_network {
+	const struct store *store;
+	const struct network *net;
+};
 
-	return bridge_remove(net, &users, NULL) == 0 && users.n_ports > 0;
+/* For run_in_child().  Return: 1 if the network is in use.  After a failure, `heddle gc` does the rest. */
+static int release_unless_busy(const void *data)
+{
+	const struct removed_network *removed = data;
+
+	return leftovers_release(removed->store, removed->net, NULL) == -EBUSY;
 }
 
-/* Removes the bridge of an unused network. Return: 0; -EBUSY or -EAGAIN with the reason. */
+/* Removes the leftovers of an unused network. Return: 0; -EBUSY or -EAGAIN with the reason. */
 static int release_unreferenced_network(struct references *refs, const struct network *net,
 					struct err *e)
 {
 	int r = references_check_network_unused(refs, net, CREATOR_PODMAN, e);
 
-	if (r < 0 || network_check_overlap(net, refs->store, NULL) < 0)
+	if (r < 0)
 		return r;
-	if (run_in_child(remove_bridge_unless_used, net) != 0)
+	if (run_in_child(release_unless_busy, &(struct removed_network){ refs->store, net }) != 0)
 		return err_msg(e, EBUSY, "containers are attached to it");
 
 	return 0;
@@ -249,6 +253,7 @@ static void restore_network_if_referenced(struct references *refs, const char *d
 {
 	const struct host_conf *host_conf = refs->host_conf;
 	AUTO(network_clear) struct network net = { 0 };
+	AUTO_FREE char *lease_dir = store_get_lease_dir(host_conf);
 	AUTO_JSON json_t *copy = NULL;
 	struct err why = { 0 };
 	const struct network *existing = store_network_by_name(refs->store, name);
@@ -258,7 +263,7 @@ static void restore_network_if_referenced(struct references *refs, const char *d
 		return;
 	if (!existing)
 		copy = load_removed_network(host_conf, dir, name);
-	if (copy && netavark_parse_network(copy, NULL, &net, NULL) >= 0)
+	if (copy && netavark_parse_network(copy, lease_dir, &net, NULL) >= 0)
 		r = release_unreferenced_network(refs, &net, &why);
 	if (r == 0)
 		delete_podman_network(dir, name);

@@ -797,7 +797,7 @@ int network_reconcile_finish_all(const struct host_conf *host_conf, struct recon
 			reconcile_add_network_row(report->failed, net, "network", why.msg);
 	}
 	if (r == 0 && report->mode != REPAIR_DRY_RUN)
-		applied_config_remove_stale(host_conf, &s);
+		applied_config_remove_stale(host_conf, &s, NULL);
 
 	return r;
 }

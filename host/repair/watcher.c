@@ -21,6 +21,7 @@
 #include "host/attachments/reconcile.h"
 #include "host/repair/forward-guard.h"
 #include "host/compat/misplaced-elements.h"
+#include "host/gc/stale-host-state.h"
 #include "host/health/engine-health.h"
 #include "host/networks/cluster-network.h"
 #include "host/networks/podman-mirror.h"
@@ -59,11 +60,12 @@
 #define KEY_RESULTS "/results"
 #define KEY_HOST    "/host"
 #define KEY_FLOWS   "/flows"
+#define KEY_REMOVED "/removed"
 #define KEY_NETWORK "/network/" /* followed by its name */
 
 /* The config files are read again after a change, for ADDs that had read the former one. */
 #define RESCAN_MS     3000
-#define POLL_FILES_MS 5000  /* for symlinks */
+#define POLL_FILES_MS 5000  /* for symlinks, and for the clean-up after a cluster network */
 #define LATE_ADD_MS   60000 /* after a change, the cache is searched this long for such ADDs */
 
 struct worker {
@@ -135,6 +137,8 @@ static int run_repair_job(const struct host_conf *host_conf, const char *key, in
 		r = reconcile_host(host_conf, &report, &e);
 	} else if (strcmp(key, KEY_FLOWS) == 0) {
 		r = unmasqueraded_flows_flush(NULL, &e);
+	} else if (strcmp(key, KEY_REMOVED) == 0) {
+		r = gc_removed_cluster_networks(host_conf, &e);
 	} else if (strncmp(key, KEY_NETWORK, strlen(KEY_NETWORK)) == 0) {
 		r = network_reconcile_if_changed(host_conf, key + strlen(KEY_NETWORK), &report, &e);
 	} else {
@@ -499,6 +503,7 @@ static void enqueue_networks_of_late_adds(struct watcher *w)
 static void enqueue_changed_networks(struct watcher *w)
 {
 	AUTO(store_clear) struct store s = { 0 };
+	AUTO_JSON json_t *removed = json_array();
 	const int64_t now = clock_ms();
 	bool has_lists = false, has_update = false;
 
@@ -506,8 +511,10 @@ static void enqueue_changed_networks(struct watcher *w)
 	if (store_load_skip_bridge_subnet(w->host_conf, &s, NULL) == 0) {
 		health_reporter_run_for_podman(w->host_conf, store_has_service_network(&s),
 					       &w->health_reporter_pid);
-		applied_config_remove_stale(w->host_conf, &s);
+		applied_config_remove_stale(w->host_conf, &s, removed);
 	}
+	if (json_array_size(removed) > 0)
+		work_queue_add(&w->queue, KEY_REMOVED, now);
 	for (size_t i = 0; i < s.n_networks; i++) {
 		AUTO_FREE char *key = xasprintf(KEY_NETWORK "%s", s.networks[i].name);
 		const bool lists_names = name_addresses_are_listed(s.networks[i].conflist);
@@ -532,7 +539,7 @@ static void enqueue_changed_networks(struct watcher *w)
 		work_queue_forget_repairs(&w->queue);
 	if (w->files_changed)
 		w->file_scan_due_ms = now + RESCAN_MS;
-	else if (store_has_symlinks(w->host_conf))
+	else if (json_array_size(removed) > 0 || store_has_symlinks(w->host_conf))
 		w->file_scan_due_ms = now + POLL_FILES_MS;
 	else
 		w->file_scan_due_ms = w->name_sync_due_ms;

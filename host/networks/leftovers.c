@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* leftovers - see leftovers.h */
+#include "host/networks/leftovers.h"
+
+#include <errno.h>
+#include <linux/netlink.h>
+#include <string.h>
+
+#include "host/base/progress-and-warnings.h"
+#include "host/networks/bridge.h"
+#include "host/networks/create.h"
+#include "ipam/lease.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/file.h"
+#include "lib/cni/attach-record.h"
+#include "lib/firewall/lists/allow-logger.h"
+#include "lib/host-access/device.h"
+#include "lib/interface/vlan-parent.h"
+#include "lib/kernel/bridge-origin.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/nl.h"
+#include "lib/names/address-record.h"
+#include "lib/names/lookup-log.h"
+#include "lib/network/conflist.h"
+
+void leftovers_remove_lookups(const char *network)
+{
+	address_record_remove(network);
+	lookup_log_remove(network);
+	allow_logger_set_mode(network, ALLOW_LOG_NO_LIST);
+}
+
+/* Files of host-local that are not leases. */
+static bool is_ipam_metadata_file(const char *name)
+{
+	return strcmp(name, "lock") == 0 || strcmp(name, LEASE_INDEX_NAME) == 0 ||
+	       strncmp(name, "last_reserved_ip.", 17) == 0;
+}
+
+int leftovers_remove_lease_dir(const char *data_dir, const char *network, struct err *e)
+{
+	AUTO(lease_store_close) struct lease_store s = LEASE_CLOSED;
+	int r = lease_store_open(&s, data_dir, network, LEASE_CHANGE, LEASE_LOCK_MS, e);
+	AUTO_DIR DIR *dir = NULL;
+	const struct dirent *d;
+	bool has_other_files = false;
+
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+
+	/* Keeps a directory that has leases or foreign files. */
+	dir = opendir(s.path);
+	if (!dir)
+		return err_sys(e, errno, "list %s", s.path);
+	while ((d = readdir(dir)))
+		has_other_files |= !is_ipam_metadata_file(d->d_name) &&
+				   strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0;
+	rewinddir(dir);
+	while (!has_other_files && (d = readdir(dir)))
+		if (is_ipam_metadata_file(d->d_name))
+			(void)unlinkat(dirfd(dir), d->d_name, 0);
+	if (!has_other_files && rmdir(s.path) < 0 && errno != ENOENT && errno != ENOTEMPTY)
+		return err_sys(e, errno, "remove %s", s.path);
+
+	return 0;
+}
+
+/* Removes the VLAN parent interface of a macvlan network, if heddle created it. */
+static int remove_vlan_parent(const struct store *s, const struct network *net, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link link;
+	int r;
+
+	if (!net->bridge_or_parent || !network_is_macvlan(net))
+		return 0;
+	/* Another network that still exists may use the same interface. */
+	for (size_t i = 0; i < s->n_networks; i++) {
+		const struct network *other = &s->networks[i];
+
+		if (strcmp(other->name, net->name) != 0 && other->bridge_or_parent &&
+		    strcmp(other->bridge_or_parent, net->bridge_or_parent) == 0 &&
+		    other->conflist_path && access(other->conflist_path, F_OK) == 0)
+			return 0;
+	}
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = link_get(nl, net->bridge_or_parent, &link, e);
+	if (r < 0)
+		return r == -ENODEV ? 0 : r;
+
+	if (strcmp(link.alias, VLAN_CREATED_ALIAS) != 0)
+		return 0;
+	return link_del_async(nl, link.index, e);
+}
+
+int leftovers_remove(const struct store *s, const struct network *net, struct err *e)
+{
+	struct bridge_users users;
+	int r = bridge_remove(net, &users, e);
+
+	if (r < 0)
+		return r;
+	if (users.n_ports > 0)
+		notice_warn("the bridge %s is kept: it still has %zu port%s", net->bridge_or_parent,
+			    users.n_ports, users.n_ports == 1 ? "" : "s");
+	else if (*users.upper_ifname)
+		notice_warn("the bridge %s is kept: the interface %s is stacked on it",
+			    net->bridge_or_parent, users.upper_ifname);
+	if (network_is_macvlan(net))
+		r = host_access_remove(net->name, e);
+	if (r >= 0)
+		r = remove_vlan_parent(s, net, e);
+	if (r < 0)
+		return r;
+
+	return leftovers_remove_lease_dir(network_get_lease_dir(net), net->name, e);
+}
+
+static bool has_network_on_link(const struct network *list, size_t n, const char *ifname)
+{
+	for (size_t i = 0; ifname && i < n; i++)
+		if (strcmp(list[i].bridge_or_parent ?: "", ifname) == 0)
+			return true;
+
+	return false;
+}
+
+int leftovers_release(const struct store *s, const struct network *net, struct err *e)
+{
+	AUTO(attach_record_keys_clear) struct attach_record_keys adds = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	const char *ifname = net->bridge_or_parent;
+	struct network own = *net; /* @net without what belongs to others */
+	struct link link;
+	size_t n_ports = 0;
+	AUTO_FD int lock = -1;
+	int r = store_lock_network(net, &lock, e);
+
+	if (r == 0)
+		r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r == 0 && ifname && network_is_bridge(net) && !net->has_preexisting_bridge)
+		r = link_find(nl, ifname, &link, e);
+	if (r > 0) {
+		own.has_preexisting_bridge =
+			!bridge_origin_is_heddle(&(struct bridge_evidence){ .link = &link });
+		r = bridge_count_ports(nl, link.index, &n_ports, e);
+	}
+	if (has_network_on_link(s->networks, s->n_networks, ifname) ||
+	    has_network_on_link(s->netavark_networks, s->n_netavark_networks, ifname))
+		own.bridge_or_parent = NULL;
+	/* The routing rules of a subnet belong to the network that has it now. */
+	if (network_check_overlap(net, s, NULL) < 0)
+		own.n_subnets = 0;
+	attach_record_list(net->name, &adds);
+	if (n_ports > 0 &&
+	    (adds.count > 0 || (own.bridge_or_parent && !own.has_preexisting_bridge)))
+		return err_msg(e, EBUSY, "the bridge %s has ports", ifname);
+	if (r < 0 || adds.count > 0 || store_may_have_unreadable(s, NULL) ||
+	    store_may_have_unreadable(s, net->name))
+		return r < 0 ? r : 0;
+	leftovers_remove_lookups(net->name);
+	r = leftovers_remove(s, &own, e);
+
+	return r < 0 ? r : 1;
+}

@@ -291,6 +291,7 @@ fault_crash_loop() {
 	wait_for has_restarted_twice loop-flaky-1
 	wait_for answers 1 'proxy flaky:80' 'loop-flaky-1 keeps restarting: its program has exited 2 times'
 	[[ $(sh_a "$fix") == 'no config'* ]]
+	says 1 "proxy $(docker a inspect --format '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' loop-flaky-1):80" 'loop-flaky-1 keeps restarting'
 }
 
 waits_for_restart() { [[ $(docker a inspect --format '{{.State.Status}} {{.RestartCount}}' "$1") == 'restarting '[7-9] ]]; }

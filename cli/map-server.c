@@ -89,6 +89,7 @@ static void print_live_map_snapshot(const struct host_conf *host_conf, const str
 		return;
 	(void)gethostname(host, sizeof(host));
 	(void)json_object_set_new(snapshot, "host", json_string(host));
+	(void)json_object_set_new(snapshot, "isRoot", json_boolean(geteuid() == 0));
 	(void)json_object_update_new(snapshot,
 				     connections_list(host_conf,
 						      json_object_get(snapshot, "containers"),

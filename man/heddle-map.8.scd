@@ -57,8 +57,9 @@ The list beside the map has these problems, with their causes and suggested fixe
 Below them are doctor's notes, and whatever the map cannot see. The heading is green only if the page's data is fresh and complete.
 If the server stops, or does not respond for 10 seconds, the page turns grey and shows the time of its data.
 
-A service has crashed if it failed to start, ran out of memory, or exited with a status other than 0, 137 (SIGKILL) or 143 (SIGTERM). A container
-that has restarted at least twice, and last within a minute, is only a note while it listens on a port.
+A service has crashed if it failed to start, ran out of memory, or exited with a status other than 0, 137 (SIGKILL) or 143 (SIGTERM). A program
+that exits with 1 when you stop it is therefore listed until you start or remove its container. A container that has restarted at least
+twice, and last within a minute, is only a note while it listens on a port.
 
 A failing connection leaves the list within seconds after it succeeds, its server begins to listen, or one of its containers stops or
 restarts. Otherwise a refusal stays for a minute, as when a running client changes to another port.

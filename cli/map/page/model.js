@@ -11,7 +11,7 @@ const HANDSHAKE_MS = 10000;  /* two incomplete handshakes within this time count
 const FIRST_CLIENT_PORT = 32768;
 
 const outside = { name: 'Outside', id: 'outside', key: 'outside', el: $('outside'), ips: [], ports: [] };
-let networks = new Map(), nodes = [], findings = [], crashes = [], hasTunnel = false, hostName = '';
+let networks = new Map(), nodes = [], findings = [], crashes = [], hasTunnel = false, hostName = '', isRoot = false;
 let cards = [], cardsById = new Map(), links = [], outsideAddresses = [];
 let sockets = new Map();      /* by key: [connections, unanswered, bytes, ended] */
 const failures = new Map();   /* by key: { until, isRefused, list, isNew } */
@@ -176,6 +176,7 @@ function takeSnapshot(now, cluster, read, seconds) {
 	};
 	sockets = new Map([...[...before].filter(([key]) => isSkipped(key)), ...Object.entries(now.links || {})]);
 	crashes = now.crashes || [];
+	isRoot = !!now.isRoot;
 	dropOutdatedFailures(byIp);
 	trackFailures(now, before, isSkipped);
 

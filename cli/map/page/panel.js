@@ -127,7 +127,7 @@ function findObstacle(from, to, port) {
 	if (to === outside) return 'To test a published port, select Outside first, and then the container.';
 	if (from.service) return 'A service cannot be the client. Select a container first, and then the service.';
 	if (from.node) return `${from.name} runs on ${from.node}: open the map there, or test the other direction.`;
-	if (from.engine && from.isClosed) return `This user may not enter the namespace of ${from.name}: run heddle map as root.`;
+	if (from.engine && from.isClosed && !isRoot) return `This user may not enter the namespace of ${from.name}: run heddle map as root.`;
 	if (from === outside && !port) return to.node ? `${to.name} runs on ${to.node}, and the map there has its published ports.` : `No port of this host leads to ${to.name}.`;
 	return to.ips.length ? '' : `${to.name} has no address.`;
 }

@@ -19,7 +19,9 @@ function diagnose(l) {
 		diagnoses.set(l.key, { ...known, at: Date.now() });
 		runningDiagnoses++;
 		askWhy(l.from, l.server, l.port, findNamedTarget(l.from, l.to, l.port)).finally(() => runningDiagnoses--).then(answer => {
-			diagnoses.set(l.key, { ...answer, at: Date.now() });
+			/* A free address refuses nothing: its container has exited before a refresh saw it. */
+			if (l.failure.isRefused && answer.causeId === 'ADDRESS_FREE') l.failure.until = 0;
+			else diagnoses.set(l.key, { ...answer, at: Date.now() });
 			draw();
 		}, () => {}); /* the entry stays without a cause, and a click on it shows the error */
 	}
@@ -94,7 +96,8 @@ function findHostProblems() {
 function findUnseen() {
 	/* The namespace of a container in a restart loop may be gone already. */
 	const closed = countContainers(cards.filter(c => c.isClosed && !crashes.some(crash => crash.ID === c.id)));
-	return [closed && `The connections of ${plural(closed, 'container')} are not shown, as this user may not enter their namespaces: run heddle map as root.`,
+	const reason = isRoot ? 'their namespaces cannot be entered' : 'this user may not enter their namespaces: run heddle map as root';
+	return [closed && `The connections of ${plural(closed, 'container')} are not shown, as ${reason}.`,
 		...[...unseen.values()].flat()].filter(Boolean).map(text => ({ level: 'unseen', text: sentence(text) }));
 }
 

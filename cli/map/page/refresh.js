@@ -75,7 +75,7 @@ async function loadSource(source, what, load) {
 		unseen.delete(source);
 	} catch (e) {
 		/* Without root most commands fail, and one entry says so. */
-		unseen.set(source, cards.some(c => c.isClosed) ? [] : `Cannot ${what}: ${e.isUnreachable ? 'heddle map did not respond' : e.message}`);
+		unseen.set(source, !isRoot && cards.some(c => c.isClosed) ? [] : `Cannot ${what}: ${e.isUnreachable ? 'heddle map did not respond' : e.message}`);
 	}
 	awaited.delete(source);
 }

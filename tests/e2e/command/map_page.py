@@ -271,6 +271,23 @@ def test_crashes(page):
     equal(page.texts("#summary, #news li.note b, .card.bad"), ["No failing connection or crash seen.", "shop-db-1 is up again after 4 restarts."])
 
 
+def test_container_that_has_just_exited(page):
+    host = shop()
+    host.now["isRoot"] = True
+    host.routes["/refused"] = {host.key("shop-web-1", "172.19.0.99", 5432): True}
+    host.routes["/why"] = {"result": "fault", "causeId": "ADDRESS_FREE", "fix": "Use the container's name."}
+    host.held["/why"] = threading.Event()
+    page.open(host)
+    page.wait("#summary", "1 problem")
+    host.routes["/refused"], polls = {}, host.requests.count("/refused")
+    wait_for(lambda: host.requests.count("/refused") > polls, "the last refusal to arrive")
+    host.held["/why"].set()
+    wait_for(lambda: "Fix" in (news := page.texts("#news")[0]) or not news, "the page to use the answer")
+    equal(page.texts("#news li"), [])
+    host.now["containers"][0]["Listens"] = None
+    page.wait("#news", "The connections of 1 container are not shown, as their namespaces cannot be entered.")
+
+
 def test_fix_keeps_the_address_if_the_name_fails(page):
     host = shop()
     address = host.ips["shop-db-1", "shop_back"]

@@ -128,7 +128,7 @@ host_state() {
 	done
 
 	start_map root
-	wait_for gives /now '.crashes | map([.Name, .Engine, .ExitStatus]) == [["db", "docker", 3], ["search", "podman", 4]]'
+	wait_for gives /now '.isRoot and (.crashes | map([.Name, .Engine, .ExitStatus])) == [["db", "docker", 3], ["search", "podman", 4]]'
 	# Podman's loop also passes through the state "exited".  This one stays in it.
 	podman5 a run -d --name loop --network none --restart on-failure:2 bb sh -c 'exit 5'
 	on_host a ip link add type veth # which makes the map ask again
@@ -138,7 +138,7 @@ host_state() {
 	chmod a+x "$BATS_RUN_TMPDIR"
 	on_host a chmod a+rw /run/docker.sock
 	start_map user setpriv --reuid 65534 --regid 65534 --clear-groups --pdeathsig KILL
-	wait_for gives /now '(.containers | map(.Name)) == ["web"] and .crashes == []'
+	wait_for gives /now '(.containers | map(.Name)) == ["web"] and .crashes == [] and .isRoot == false'
 }
 
 @test "ps, inspect and rm point to Docker's own networks, and a script gets the same first line" {

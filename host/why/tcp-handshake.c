@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 #include <poll.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "host/why/causes.h"
 #include "host/why/why.h"
@@ -34,10 +35,10 @@ static int tcp_connect_and_await_close(void *data, struct err *)
 	ssize_t n;
 
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0 ||
-	    connect(fd, (struct sockaddr *)&to, len) < 0) {
+	    TEMP_FAILURE_RETRY(connect(fd, (struct sockaddr *)&to, len)) < 0) {
 		if (errno == ECONNRESET)
 			return 1;
-		return errno == EINPROGRESS ? -ETIMEDOUT : -errno;
+		return errno == EINPROGRESS || errno == EALREADY ? -ETIMEDOUT : -errno;
 	}
 	if (poll(&wait, 1, CLOSE_MS) <= 0)
 		return 0;

@@ -68,7 +68,7 @@ int netd_connect_within(const char *path, int timeout_ms, struct netd **ret, str
 		return err_sys(e, errno, "connect to netd");
 	if (timeout_ms > 0)
 		(void)setsockopt(n->fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
-	if (connect(n->fd, (struct sockaddr *)&n->addr, sizeof(n->addr)) < 0) {
+	if (TEMP_FAILURE_RETRY(connect(n->fd, (struct sockaddr *)&n->addr, sizeof(n->addr))) < 0) {
 		const char *note = "";
 
 		errnum = errno;

@@ -64,11 +64,25 @@ static int connect_with_timeout(const char *socket_path, int timeout_ms)
 		(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
 		(void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
 	}
-	if (connect(fd, (const struct sockaddr *)&addr, sizeof(addr)) < 0)
+	if (TEMP_FAILURE_RETRY(connect(fd, (const struct sockaddr *)&addr, sizeof(addr))) < 0)
 		return errno == EAGAIN ? -ETIMEDOUT : -errno;
 
 	return MOVE_FD(fd);
 }
+
+static ssize_t read_despite_signals(void *socket_stream, char *buf, size_t size)
+{
+	return TEMP_FAILURE_RETRY(read(fileno(socket_stream), buf, size));
+}
+
+static int close_socket_stream(void *socket_stream)
+{
+	return fclose(socket_stream);
+}
+
+/* On a socket with a timeout the kernel restarts no read after a signal, not even after Ctrl-Z and fg. */
+static const cookie_io_functions_t restarting_reader = { .read = read_despite_signals,
+							 .close = close_socket_stream };
 
 /* Whether the last read of @f has failed because of the socket's timeout. */
 static bool has_timed_out(FILE *f)
@@ -101,6 +115,8 @@ static int open_response(const char *socket_path, const char *method, const char
 			strlen(body));
 	fprintf(f, "\r\n%s", body ? body : "");
 	fflush(f);
+	if (timeout_ms > 0)
+		f = xcheck_alloc(fopencookie(f, "r", restarting_reader));
 	if (getline(&line, &size, f) <= 0)
 		return has_timed_out(f) ? -ETIMEDOUT : -ECONNRESET;
 	status = (int)strtol(line + strcspn(line, " "), NULL, 10);

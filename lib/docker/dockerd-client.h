@@ -61,7 +61,7 @@ char *dockerd_describe_failure(int status, const json_t *response);
 
 /*
  * GET @url_path.  Return: a stream of the response body; NULL if there is no response, or its
- * status is not 200.
+ * status is not 200.  The stream has a fileno() only if @timeout_ms is 0.
  */
 FILE *dockerd_open(const char *socket_path, const char *url_path, int timeout_ms);
 void dockerd_closep(FILE **f);

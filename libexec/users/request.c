@@ -310,7 +310,7 @@ static int parse_request_unprivileged(int fd, struct request *ret, struct err *e
 
 	if (r < 0)
 		return r;
-	n = recv(fd, text, sizeof(text), MSG_PEEK | MSG_TRUNC);
+	n = TEMP_FAILURE_RETRY(recv(fd, text, sizeof(text), MSG_PEEK | MSG_TRUNC));
 	if (n <= 0)
 		return err_sys(e, n < 0 ? errno : ENOTCONN, "wait for a request");
 	if ((size_t)n > sizeof(text))

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -86,7 +87,7 @@ int dhcp_rpc_send(int fd, const json_t *doc, struct err *e)
 int dhcp_rpc_receive(int fd, json_t **ret, struct err *e)
 {
 	AUTO_FREE char *text = xmalloc(DHCP_RPC_MAX);
-	ssize_t n = recv(fd, text, DHCP_RPC_MAX, 0);
+	ssize_t n = TEMP_FAILURE_RETRY(recv(fd, text, DHCP_RPC_MAX, 0));
 
 	if (n <= 0)
 		return err_sys(e, n < 0 ? errno : ECONNRESET,

@@ -26,15 +26,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ptrace.h>
-#include <sys/user.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
 #include "tests/steps/calls.h"
 
-#define SYSCALL_STOP   (SIGTRAP | 0x80)
-#define ERESTARTNOHAND 514 /* the kernel restarts the call, unless a signal handler runs */
+#define SYSCALL_STOP (SIGTRAP | 0x80)
 
 struct tracee {
 	struct call call; /* the one in progress; its tid is 0 in an unused slot */
@@ -188,23 +186,6 @@ static void handle_syscall_stop(struct call *call)
 	}
 }
 
-/*
- * Restart the call that SIGCHLD has interrupted, unless the thread has a handler.  An ignored signal
- * wakes only a traced thread, whose read() with SO_RCVTIMEO would then fail; see BUGS in ptrace(2).
- */
-static void restart_interrupted_call(pid_t tid __attribute__((unused)))
-{
-#ifdef __x86_64__
-	struct user_regs_struct regs = { 0 };
-
-	if (ptrace(PTRACE_GETREGS, tid, NULL, &regs) < 0 || (long)regs.orig_rax < 0 ||
-	    (long)regs.rax != -EINTR)
-		return;
-	regs.rax = -ERESTARTNOHAND;
-	ptrace(PTRACE_SETREGS, tid, NULL, &regs);
-#endif
-}
-
 static void handle_stop(struct tracee *t, int status)
 {
 	const pid_t tid = t->call.tid;
@@ -224,8 +205,6 @@ static void handle_stop(struct tracee *t, int status)
 		return;
 	} else if (!event) {
 		signal = WSTOPSIG(status);
-		if (signal == SIGCHLD)
-			restart_interrupted_call(tid);
 	}
 	ptrace(is_released ? PTRACE_CONT : PTRACE_SYSCALL, tid, NULL, signal);
 }

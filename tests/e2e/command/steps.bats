@@ -12,24 +12,6 @@ setup() { need_ptrace; }
 
 @test "the stepper finds a planted fault of each kind" { steps control; }
 
-@test "a child's exit interrupts a traced read no more than an untraced one" {
-	[[ $(uname -m) == x86_64 ]] || skip "machine: the tracer restarts calls only on x86-64"
-	# Python would repeat its own read after EINTR.
-	local reader='
-import ctypes, errno, os, socket, struct
-ours, theirs = socket.socketpair()
-ours.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 2, 0))
-read, byte = ctypes.CDLL(None, use_errno=True).read, ctypes.create_string_buffer(1)
-if os.fork() == 0:
-    any(") S " in open(f"/proc/{os.getppid()}/stat").read() for _ in range(100000))
-    os._exit(0)
-read(ours.fileno(), byte, 1)
-print(errno.errorcode[ctypes.get_errno()])'
-	[[ $(python3 -c "$reader") == EAGAIN ]]
-	run "${PLUGINS%/*}/step-tracer" -- python3 -c "$reader" <<<r
-	[[ $output == *EAGAIN*'exit 0' ]] || fail "$output"
-}
-
 @test "ADD and DEL of an internal network's only container are right at every step" { steps first-internal; }
 @test "ADD and DEL beside other containers, with icc=false, are right at every step" { steps neighbour-icc; }
 @test "the updates from an allow-list to --internal and back are right at every step" { steps update-list-to-internal; }

@@ -178,6 +178,19 @@ static struct record *sysctl_ledger_find(const struct ledger *l, enum host_setti
 	return NULL;
 }
 
+/* Drop this namespace's records of interfaces that no longer exist, such as a bridge that a runtime has deleted. */
+static void sysctl_ledger_drop_deleted_links(struct ledger *l)
+{
+	char ifname[IFNAMSIZ];
+	size_t kept = 0;
+
+	for (const struct record *record = l->list; record < l->list + l->count; record++)
+		if (record->netns != l->netns || !record->ifindex ||
+		    if_indextoname(record->ifindex, ifname) || (errno != ENXIO && errno != ENODEV))
+			l->list[kept++] = *record;
+	l->count = kept;
+}
+
 static const char *format_sysctl_path(enum host_setting id, const char *ifname,
 				      char buf[SYSCTL_NAME_SIZE])
 {
@@ -230,6 +243,8 @@ static bool record_sysctl_change(enum host_setting id, const char *ifname, const
 	}
 	if (sysctl_ledger_open(&l, true) < 0)
 		return false;
+	if (new.ifindex)
+		sysctl_ledger_drop_deleted_links(&l);
 	new.netns = l.netns;
 	snprintf(new.name, sizeof(new.name), "%s", settings[id].name);
 	snprintf(new.value, sizeof(new.value), "%s", value);

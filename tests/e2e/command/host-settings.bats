@@ -115,6 +115,25 @@ route_loopback() {
 	[[ $(values net.ipv6.conf.br0.accept_ra net.ipv4.conf.br0.{route_localnet,arp_notify}) == '1 1 0' ]]
 }
 
+@test "the records of a bridge that a runtime has deleted go with the next record, and others stay" {
+	local config
+	count_records() { grep -c "^[^ ]* [0-9]* $(link_json host "$1" .ifindex) " /run/cni/heddle.settings; }
+	lan_network
+	publish_once lan
+	config=$(conf parts '.bridge = "job0" | del(.firewall, .portmap, .tuning)')
+	cni_add bridge c1 "$config"
+	cni DEL bridge "$config" c1 c1 eth0
+	cp /run/cni/heddle.settings "$BATS_TEST_TMPDIR/first"
+	count_records job0
+	in_ns host ip link delete job0
+
+	cni_add bridge c1 "$config"
+	[[ $(wc -l </run/cni/heddle.settings) == "$(wc -l <"$BATS_TEST_TMPDIR/first")" ]]
+	count_records job0
+	heddle_ok network rm lan
+	diff <(echo "$BEFORE") <(bridge_settings)
+}
+
 @test "records of version 1 are restored" {
 	local run=$BATS_TEST_TMPDIR/run id
 	lan_network

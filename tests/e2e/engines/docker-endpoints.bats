@@ -109,3 +109,29 @@ mac_of() { docker_ip a "$1" "$2" MacAddress; }
 	wait_for connects a 127.0.0.1 8080
 	[[ $(default_route proxy) == 'via 10.7.10.1 '* && ! -s $BATS_TEST_TMPDIR/driver-a.log ]]
 }
+
+@test "the process that serves dockerd keeps no memory for an endpoint that has left" {
+	local driver before
+	need_dockerd
+	! ldd "$PLUGINS/heddle-docker" | grep -q libasan || skip "the sanitizer keeps freed memory"
+	heap_kb() { pgrep --parent "$driver" | xargs -I PID cat /proc/PID/status | awk '/^RssAnon/ { kb += $2 } END { print kb }'; }
+	reconnect() {
+		local i
+		for ((i = 0; i < $1; i++)); do
+			docker a network disconnect web app
+			docker a network connect web app
+		done
+	}
+	# Each Join copies the list of variables, which is then 160 kB.
+	# shellcheck disable=SC2046 # words
+	host_background a env $(seq -f V%g= 20000) "$PLUGINS/heddle-docker"
+	driver=$!
+	wait_for socket_listens a /run/docker/plugins/heddle.sock
+	docker_host a
+	network_new a web
+	run_on a app web
+	reconnect 2
+	before=$(heap_kb)
+	reconnect 8
+	((before > 0 && $(heap_kb) - before < 4 * 160)) || fail "from $before kB to $(heap_kb) kB"
+}

@@ -219,10 +219,12 @@ heddle finds a spare by the name of docker_gwbridge's device. If the device has 
 *docker network prune*, a container on a network with an enforced allow-list gets no spare. heddle then allocates its ports as with _ports=heddle_: they work, but
 *docker ps* does not show them. To get them listed again, remove such a docker_gwbridge while no container uses it, and restart the container.
 If the container is also on an open network, the network with the allow-list gets the default route. Give its ports fixed numbers on the host: one whose number
-Docker chooses is lost if the open network joins first.
+Docker chooses is lost if the open network joins first. A container that is also on one of Docker's own bridges needs no docker_gwbridge to start,
+so a prune does not change its ports.
 
 If a hand-written conflist names no _gateway_ for its subnet, dockerd would route the container through docker_gwbridge. heddle prevents that under an egress
-allow-list, and for a container with published ports under either list. The container then has no default route until you add the _gateway_ and restart it.
+allow-list, and for a container with published ports under either list. The container then gets the conflist's default route, if there is one. It gets none
+if dockerd allocates its published ports, as it does without _ports=heddle_; add the _gateway_ and restart the container.
 
 A container that already has a spare on a device with another name cannot be restricted while it runs. *heddle network update* refuses the network's first allow-list and *--internal*,
 and names the container to stop. If the update comes from another node of the cluster, it succeeds, and *the container stays open until you restart it*.
@@ -234,6 +236,8 @@ These ways remain open:
   sets the host's end of the spare down. It does so just after dockerd has added the spare or, with Docker 26 and earlier, after *docker network connect* completes.
 - *heddle network update* gives a running container no _inet heddle-spare-guard_. Until you restart the container, a connect or disconnect can leave it open for a moment: through
   a new spare, or through the default route of an open network whose _gw-priority_ is not known yet.
+- After *docker network prune* has removed docker_gwbridge, _inet heddle-spare-guard_ of a running container may have the wrong subnet. When the container leaves the last of
+  Docker's own bridges, its new spare is then open until *heddle-docker --watch* has handled that event.
 - When a container leaves an open network of Docker's own drivers, its DNS queries can leave until *heddle-docker --watch* has handled that event.
 - A query that the container sends while *docker network disconnect* removes it from a network with an allow-list can reach the host's name servers.
 - On a network with _dns-servers_ and no allow-list, the first queries after a connect, or after a start with Docker 27 and earlier, can reach the host's name servers.

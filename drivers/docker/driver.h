@@ -80,6 +80,9 @@ int driver_load_store(const struct driver *d, const char *name, struct store *re
 int driver_find_network(const struct driver *d, const char *id, struct store *store,
 			const struct network **ret, bool *heddle_publishes_ports, struct err *e);
 
+/* Create docker_gwbridge if it is missing, and log a failure.  Return: whether dockerd will add spares on a bridge that heddle recognises. */
+bool driver_prepare_gwbridge(const struct driver *d);
+
 /* ---- record-lookup.c ----------------------------------------------------- */
 
 /* Keep an endpoint's addresses from other containers until its ADD.  Return: 0 or a negative errno. */

@@ -20,19 +20,19 @@
 #include "host/attachments/endpoint-spec.h"
 #include "host/attachments/published-ports.h"
 #include "host/base/paths.h"
-#include "host/networks/docker-gwbridge.h"
 #include "host/networks/docker-mirror.h"
 #include "host/networks/host-access-option.h"
 #include "host/repair/docker-names.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/escape.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/cni/result.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/dockerd-store.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-container.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
@@ -185,19 +185,6 @@ static bool has_gateway_without_ports(const struct join *j)
 	return find_sibling(j, sandbox_has_interim_gateway);
 }
 
-/* Return: whether dockerd will add the spare on a bridge that heddle recognises. */
-static bool prepare_gwbridge(const struct driver *d)
-{
-	struct err e = { 0 };
-	const int r = docker_gwbridge_ensure(d->host_conf, &e);
-
-	if (r < 0)
-		escape_print_line(stderr, "cannot create Docker's network " DOCKER_GWBRIDGE ": %s",
-				  e.msg);
-
-	return r > 0;
-}
-
 /*
  * For a container that publishes no ports.  Its first network with a gateway decides, and the others
  * follow: dockerd adds the spare only if none of them returns its gateway.
@@ -223,7 +210,7 @@ static enum port_mode choose_listing_mode(const struct join *j)
 	if (exposed_ports_are_listed(j->net, json_text(j->rq, "NetworkID"),
 				     j->has_ports_heddle_option) &&
 	    !dockerd_store_has_lan_gateway(json_text(j->rq, "SandboxKey")) &&
-	    prepare_gwbridge(j->driver))
+	    driver_prepare_gwbridge(j->driver))
 		return PORTS_LISTED;
 	return PORTS_NONE;
 }
@@ -236,6 +223,32 @@ static bool needs_bound_ports(const struct join *j)
 
 	return host_binding_needs_direct_ports(j->net, j->ports, j->n_ports) &&
 	       !exposed_ports_are_listed(j->net, json_text(j->rq, "NetworkID"), false);
+}
+
+/*
+ * Whether one of Docker's bridges gives the container a gateway, so that it needs no spare yet, and heddle would find a later one.
+ * dockerd's store may still list a pruned docker_gwbridge, so only the device's name tells that from a renamed one.
+ */
+static bool can_start_without_gwbridge(const struct join *j)
+{
+	AUTO(engine_network_list_freep)
+	struct engine_network_list *networks = dockerd_store_read_networks();
+	AUTO(engine_container_freep)
+	struct engine_container *container =
+		dockerd_store_read_sandbox_container(json_text(j->rq, "SandboxKey"));
+	bool has_bridge = false;
+
+	engine_network_foreach(networks, network) {
+		const char *device = json_text(network->options, "com.docker.network.bridge.name");
+
+		if (strcmp(network->name, DOCKER_GWBRIDGE) == 0 &&
+		    strcmp(device, DOCKER_GWBRIDGE) != 0)
+			return false;
+		has_bridge |= strcmp(network->driver, "bridge") == 0 && !network->is_internal &&
+			      engine_endpoint_find_by_network_id(container, network->id);
+	}
+
+	return has_bridge;
 }
 
 static enum port_mode choose_port_mode(const struct join *j)
@@ -261,7 +274,8 @@ static enum port_mode choose_port_mode(const struct join *j)
 	if (dockerd_store_has_lan_gateway(json_text(j->rq, "SandboxKey")))
 		return PORTS_DIRECT;
 	/* A spare that heddle cannot find would stay up, and bypass the allow-list. */
-	if (conflist_has_enforced_list(j->net->conflist) && !prepare_gwbridge(j->driver))
+	if (conflist_has_enforced_list(j->net->conflist) && !driver_prepare_gwbridge(j->driver) &&
+	    !can_start_without_gwbridge(j))
 		return PORTS_DIRECT;
 	return PORTS_RESERVED;
 }
@@ -621,6 +635,28 @@ static void record_gateways(const struct network *net, struct docker_endpoint *r
 			record->gateways[record->n_gateways++] = *gateways[i];
 }
 
+/* Record the next hops of the ADD's default routes, for a conflist that leaves its gateway to the IPAM plugin. */
+static void record_gateways_of_add(const struct driver *d, struct docker_endpoint *record)
+{
+	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
+	AUTO(cni_result_clear) struct cni_result res = { 0 };
+
+	if (cache_load_attachment(d->host_conf, record->network, record->id, record->ifname_at_add,
+				  &entry, NULL) > 0)
+		(void)cache_entry_parse_result(&entry, &res);
+	for (size_t i = 0; i < res.n_routes; i++) {
+		const struct cni_route *route = &res.routes[i];
+		const uint8_t family = route->dst.addr.family;
+		const struct cni_ip *ip = cni_result_find_ip(&res, family);
+		const struct ip_addr gw = ip && !ip_is_set(&route->gw) ? ip->gateway : route->gw;
+
+		if (route->dst.len == 0 && route->table == 0 && ip_is_set(&gw) &&
+		    ip_net_contains(family == AF_INET ? &record->ipv4 : &record->ipv6, &gw) &&
+		    !docker_endpoint_find_gateway(record, family).family)
+			record->gateways[record->n_gateways++] = gw;
+	}
+}
+
 /* Without a gateway dockerd adds docker_gwbridge, unless @no_gwbridge is set. */
 static json_t *make_join_response(const struct network *net, const struct docker_endpoint *record,
 				  bool no_gwbridge)
@@ -778,6 +814,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 			  .names_awaited_marker_fd =
 				  docker_names_mark_awaited(json_text(rq, "EndpointID")) };
 	enum port_mode mode;
+	bool forbids_gwbridge;
 	int r;
 
 	sandbox_load_endpoints(json_text(rq, "SandboxKey"), &j.siblings);
@@ -801,7 +838,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 	 */
 	if (mode == PORTS_GWBRIDGE || mode == PORTS_RESERVED) {
 		(void)host_setting_set(SETTING_GWBRIDGE_DAD, DOCKER_GWBRIDGE, "0", NULL);
-		(void)prepare_gwbridge(d); /* a new one has no IPv6 */
+		(void)driver_prepare_gwbridge(d); /* a new one has no IPv6 */
 	}
 	record_endpoint_join(&j, mode);
 	if (j.record->port_allocator == DOCKER_PORTS_BY_HEDDLE && !j.record->port_mappings)
@@ -810,6 +847,9 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 		r = attach_endpoint(&j, false, e);
 	if (r < 0)
 		return r;
+	forbids_gwbridge = would_bypass_list_without_gateway(&j);
+	if (forbids_gwbridge)
+		record_gateways_of_add(d, j.record);
 	r = commit_join(&j, e);
 	if (r < 0)
 		return r;
@@ -821,8 +861,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 		_exit(0);
 	}
 	*reply = make_join_response(j.net, j.record,
-				    j.net->internal || mode == PORTS_IGNORED ||
-					    would_bypass_list_without_gateway(&j));
+				    j.net->internal || mode == PORTS_IGNORED || forbids_gwbridge);
 
 	return 0;
 }

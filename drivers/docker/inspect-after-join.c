@@ -277,5 +277,8 @@ void driver_finish_endpoint_join(const struct driver *d, const struct docker_end
 		return;
 	(void)publish_dns_names(d, record, netns,
 				&(struct container_info){ .id = container, .names = names }, NULL);
+	/* The spare's guard needs the subnet of docker_gwbridge, which Join cannot create while dockerd starts. */
+	if (record->has_enforced_list && docker_endpoint_expects_spare(record))
+		(void)driver_prepare_gwbridge(d);
 	refresh_container_networking(d, container, record->id, SANDBOX_READY);
 }

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "host/repair/forward-guard.h"
+#include "host/networks/docker-gwbridge.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/docker-mirror.h"
 #include "host/networks/docker-options.h"
@@ -53,6 +54,18 @@ static void sleep_ms(int ms)
 	const struct timespec t = { .tv_nsec = ms * 1000000L };
 
 	nanosleep(&t, NULL);
+}
+
+bool driver_prepare_gwbridge(const struct driver *d)
+{
+	struct err e = { 0 };
+	const int r = docker_gwbridge_ensure(d->host_conf, &e);
+
+	if (r < 0)
+		escape_print_line(stderr, "cannot create Docker's network " DOCKER_GWBRIDGE ": %s",
+				  e.msg);
+
+	return r > 0;
 }
 
 /* ---- Docker's IDs --------------------------------------------------------- */

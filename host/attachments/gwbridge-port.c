@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "host/attachments/result-cache.h"
+#include "host/networks/docker-gwbridge.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
@@ -60,8 +61,12 @@ bool attachment_has_unknown_spare(const struct cache_entry *entry, const struct 
 	if (find_link(links, DOCKER_GWBRIDGE) || !find_host_veth(entry, links))
 		return false;
 	record = docker_endpoint_load(entry->container_id);
+	if (!record)
+		return false;
+	/* A pruned docker_gwbridge has no interfaces, and returns with the right device name. */
+	if (docker_endpoint_expects_spare(record))
+		return !docker_gwbridge_is_reported_missing();
 
-	return record && (docker_endpoint_expects_spare(record) ||
-			  docker_endpoint_uses_gwbridge(
-				  record, conflist_get_firewall(entry->add_conflist).is_internal));
+	return docker_endpoint_uses_gwbridge(
+		record, conflist_get_firewall(entry->add_conflist).is_internal);
 }

@@ -73,8 +73,7 @@ static bool has_gwbridge_device(void)
 	return if_nametoindex(DOCKER_GWBRIDGE) > 0;
 }
 
-/* At boot dockerd accepts connections, but responds only after it has started its containers. */
-static bool is_gwbridge_reported_missing(void)
+bool docker_gwbridge_is_reported_missing(void)
 {
 	AUTO_FREE char *why = NULL;
 
@@ -130,7 +129,7 @@ int docker_gwbridge_ensure(const struct host_conf *host_conf, struct err *e)
 		wait_for_other_creator();
 		return 1;
 	}
-	if (is_gwbridge_reported_missing())
+	if (docker_gwbridge_is_reported_missing())
 		r = create_gwbridge_once(host_conf, e);
 	else
 		wait_for_other_creator();

@@ -12,6 +12,7 @@
 #define NETWORKS_DOCKER_GWBRIDGE_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 struct err;
 struct host_conf;
@@ -29,6 +30,9 @@ const char *docker_gwbridge_get_subnet(const json_t *request);
 
 /* End its reservation, once dockerd has created the network or refused it. */
 void docker_gwbridge_release_subnet(const struct host_conf *host_conf, const json_t *request);
+
+/* Whether dockerd says that it has no such network.  At boot it responds only after it has started its containers. */
+bool docker_gwbridge_is_reported_missing(void);
 
 /*
  * Create docker_gwbridge unless Docker has it.  May be called while dockerd waits for the driver.

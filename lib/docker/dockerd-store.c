@@ -44,6 +44,11 @@ static void add_ipam_configs(json_t *configs, const char *text)
 						json_object_get(item, "AuxAddresses")));
 }
 
+static json_t *get_driver_options(const json_t *record)
+{
+	return json_object_get(json_object_get(record, "generic"), "com.docker.network.generic");
+}
+
 static json_t *convert_network_to_api_json(const json_t *record)
 {
 	json_t *configs = json_array();
@@ -51,9 +56,11 @@ static json_t *convert_network_to_api_json(const json_t *record)
 	add_ipam_configs(configs, json_text(record, "ipamV4Config"));
 	add_ipam_configs(configs, json_text(record, "ipamV6Config"));
 
-	return json_pack("{s:s, s:s, s:O*, s:{s:o}}", "Id", json_text(record, "id"), "Name",
-			 json_text(record, "name"), "Labels", json_object_get(record, "labels"),
-			 "IPAM", "Config", configs);
+	return json_pack("{s:s, s:s, s:s, s:O*, s:O*, s:O*, s:{s:o}}", "Id",
+			 json_text(record, "id"), "Name", json_text(record, "name"), "Driver",
+			 json_text(record, "networkType"), "Internal",
+			 json_object_get(record, "internal"), "Options", get_driver_options(record),
+			 "Labels", json_object_get(record, "labels"), "IPAM", "Config", configs);
 }
 
 /* Return: {ID: dockerd's record of that network}, owned by the caller.  @bytes: may be NULL */
@@ -247,8 +254,7 @@ struct engine_container *dockerd_store_read_sandbox_container(const char *sandbo
 /* Without a parent, such a network is on a dummy interface, and has no gateway. */
 static bool is_lan_network(const json_t *record)
 {
-	const json_t *options =
-		json_object_get(json_object_get(record, "generic"), "com.docker.network.generic");
+	const json_t *options = get_driver_options(record);
 	const char *driver = json_text(record, "networkType");
 
 	return (strcmp(driver, "macvlan") == 0 || strcmp(driver, "ipvlan") == 0) &&

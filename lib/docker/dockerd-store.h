@@ -20,7 +20,7 @@
 
 struct engine_container;
 
-/* Return: the networks, owned by the caller.  They have only an ID, a name, labels, and subnets without gateways. */
+/* Return: the networks, owned by the caller.  They have only an ID, a name, a driver, is_internal, options, labels, and subnets without gateways. */
 struct engine_network_list *dockerd_store_read_networks(void);
 
 /* Return: a directory with the ID of each container, running or not; NULL if there is none. */

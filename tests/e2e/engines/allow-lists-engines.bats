@@ -127,6 +127,74 @@ compare_with_model() {
 	network_new a gatewayless -o network=manual --subnet 10.7.9.0/24
 	run_on a job gatewayless
 	not has_spare a job
+	[[ -z $(in_docker a job ip route show default) ]]
+}
+
+@test "Docker: under an egress list, a conflist without a gateway has the default route that the plugins choose" {
+	need_dockerd
+	host_start a b
+	docker_host a
+	on_host a tee /etc/cni/net.d/manual.conflist <<<'{"cniVersion": "1.0.0", "name": "manual", "plugins": [{"type": "bridge",
+		"bridge": "manual0", "isGateway": true, "ipMasq": true,
+		"ipam": {"type": "host-local", "subnet": "10.7.9.0/24", "routes": [{"dst": "0.0.0.0/0"}]},
+		"firewall": {"egress": [{"cidr": "'"$(host_ip b)"'/32", "protocol": "tcp", "port": 80}]}}]}'
+	network_new a gatewayless -o network=manual --subnet 10.7.9.0/24
+	run_tracked job gatewayless
+	listen b 80 81
+	wait_for connects job "$(host_ip b)" 80
+	not connects job "$(host_ip b)" 81
+}
+
+# has_spare_guard CONTAINER
+has_spare_guard() { at "$1" nft list table inet heddle-spare-guard >/dev/null 2>&1; }
+
+@test "Docker: after a prune, a container that also has one of Docker's bridges can be restricted, and returns at boot" {
+	local i
+	need_dockerd
+	host_start a b
+	docker_host a
+	docker a network create front
+	network_new a web
+	# dockerd joins a container's networks in a varying order, and the order matters.
+	for i in 0 1 2; do
+		run_on a app$i front --restart always --stop-timeout 0 -p 808$i:80
+		docker a network connect web app$i
+	done
+	docker a network prune --force
+	not docker_has a docker_gwbridge
+	heddle a network update --allow-egress none web
+	[[ $(heddle a doctor) != *"no device is called"* ]]
+
+	dockerd_stop a
+	dockerd_start a
+	listen b 80
+	for i in 0 1 2; do
+		track app$i
+		listen app$i 80
+		wait_for connects b "$(host_ip a)" 808$i
+		wait_for has_spare_guard app$i
+	done
+
+	# The spare that replaces Docker's bridge is blocked, also while no watcher sets it down.
+	wait_for connects app0 "$(host_ip b)" 80
+	driver_end a
+	host_background a "$PLUGINS/heddle-docker"
+	wait_for socket_listens a /run/docker/plugins/heddle.sock
+	docker a network disconnect front app0
+	not connects app0 "$(host_ip b)" 80
+}
+
+@test "Docker: a container that also has one of Docker's bridges gets no spare on a renamed docker_gwbridge" {
+	need_dockerd
+	host_start a
+	docker_host a
+	docker a network create --subnet 10.200.0.0/24 docker_gwbridge
+	docker a network create front
+	network_new a web -o allow-egress=none
+	run_on a app front -p 80
+	docker a network connect web app
+	docker a network disconnect front app
+	not has_spare a app
 }
 
 @test "Docker: a node has not applied a list while one of its containers uses docker_gwbridge" {

@@ -101,6 +101,9 @@ needs_no_repair() {
 	for host; do heddle "$host" repair --dry-run --json | jq_true '.repaired + .failed == []' >/dev/null || return; done
 }
 
+# is_spare_down CONTAINER: that Docker container of h1 has a spare, and heddle has set it down
+is_spare_down() { in_docker h1 "$1" ip -j link | jq_true 'any(.ifalias and .operstate == "DOWN")' >/dev/null; }
+
 # has_overlay_devices HOST
 has_overlay_devices() { [[ -n $(on_host "$1" ip link show type vxlan) ]]; }
 

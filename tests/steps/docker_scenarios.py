@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from connections import Route
-from networks import Port, addresses, create, publish, usual_ports
+from networks import Port, addresses, create, publish, update, usual_ports
 from operation import Operation, define
 from places import Place
 from populations import small
@@ -45,6 +45,41 @@ def second_network(world: World, first: str, second: str) -> Iterator[Operation]
     yield Operation("disconnect", f"docker network disconnect {second} xx", connections=connections)
 
 
+def start_beside_pruned_gwbridge(world: World, network: str) -> list[Route]:
+    """x has Docker's bridge `front`, and so no spare.  Nothing keeps docker_gwbridge."""
+    connections = start_docker(world, network)
+    world.run("docker network create --subnet 172.28.0.0/24 front")
+    world.run(f"docker run --detach --name xx --restart always --stop-timeout 0 --network front {publish(8090)} bb")
+    world.run(f"docker network connect {address_options(network)} {network} xx; docker network rm docker_gwbridge")
+    world.probe_ports(8090)
+    return connections
+
+
+def add_place_of_x(world: World, network: str) -> None:
+    pid = world.run("docker inspect -f '{{.State.Pid}}' xx")
+    world.traffic.add(Place("x", "container", f"/proc/{pid}/ns/net", addresses(network, 20)))
+
+
+def leave_docker_bridge(connections: list[Route]) -> Operation:
+    """dockerd then adds the spare, which must not outlast the operation as a way out."""
+    return Operation("disconnect", "docker network disconnect front xx", until="wait_for is_spare_down xx", involved={"x"}, involved_ports={8090},
+                     connections=connections)
+
+
+def boot_after_prune(world: World) -> Iterator[Operation]:
+    connections = start_beside_pruned_gwbridge(world, "egress")
+    world.call("dockerd_stop h1; dockerd_start h1; wait_for in_docker h1 xx nft list table inet heddle-spare-guard")
+    add_place_of_x(world, "egress")
+    yield leave_docker_bridge(connections)
+
+
+def update_after_prune(world: World) -> Iterator[Operation]:
+    connections = start_beside_pruned_gwbridge(world, "other")
+    add_place_of_x(world, "other")
+    yield Operation("update", update("other", "--internal"), involved={"x"}, connections=connections)
+    yield leave_docker_bridge(connections)
+
+
 def run_and_remove(world: World) -> Iterator[Operation]:
     connections = start_docker(world, "egress")
     world.call("wait_for docker_has h1 plain")
@@ -54,4 +89,6 @@ def run_and_remove(world: World) -> Iterator[Operation]:
 
 for kinds in (("internal", "other"), ("other", "internal"), ("internal", "icc"), ("internal", "egress"), ("ingress", "other")):
     define("docker-{}-{}".format(*kinds), second_network, *kinds)
+define("docker-pruned-boot", boot_after_prune)
+define("docker-pruned-update", update_after_prune)
 define("docker-run-and-rm", run_and_remove)

@@ -77,8 +77,8 @@ static const char *find_program(pid_t tid)
 /* Whether the thread's program carries or answers probes, and so must not be held. */
 static bool is_server(pid_t tid)
 {
-	static const char *const servers[] = { "heddle-names", "heddle-ports", "heddle-log",
-					       "heddle-resolver", "wireguard-go" };
+	static const char *const servers[] = { "heddle-names",	  "heddle-ports", "heddle-log",
+					       "heddle-resolver", "wireguard-go", "docker-proxy" };
 	const char *program = find_program(tid);
 
 	for (size_t i = 0; i < ARRAY_SIZE(servers); i++)

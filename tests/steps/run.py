@@ -66,6 +66,7 @@ def run_inside(arguments: argparse.Namespace) -> int:
     if not os.environ.get("HEDDLE_APART") or os.getppid() != 1:
         sys.exit("--inside needs the namespaces of tests/lib/bin/apart")
     os.environ.update(HEDDLE_PLUGINS=f"{arguments.tools}/plugins", ASAN_OPTIONS="detect_leaks=0")  # which does not work under ptrace
+    os.environ["GOGC"] = "off"  # Docker's garbage collector would spin while one of its threads is held
     settings = Settings(arguments.tools, arguments.build, arguments.old_build, arguments.br_netfilter, arguments.forward_drop, arguments.verbose)
     name, world = arguments.inside, None
     try:

@@ -15,20 +15,8 @@
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
-/* Return: the result of config.changes, owned by the caller; NULL if netd gives none. */
-static json_t *request_config_changes(const struct host_conf *host_conf)
+void doctor_report_netd_config_changes(struct doctor *d, const json_t *result)
 {
-	json_t *result = NULL;
-
-	(void)netd_request_send(host_conf, "config.changes", json_object(), NETD_REQUEST_MS,
-				&result, NULL);
-
-	return result;
-}
-
-void doctor_report_netd_config_changes(struct doctor *d)
-{
-	AUTO_JSON json_t *result = request_config_changes(d->host_conf);
 	const char *file = json_text(result, "file");
 	const char *missing = json_is_true(json_object_get(result, "missing"))
 				      ? ". The file does not exist, which selects the defaults"
@@ -78,7 +66,8 @@ void netd_config_warn_of_unapplied_encrypt(const struct host_conf *host_conf,
 	if (net->scope != NETWORK_SWARM || net->config_only ||
 	    driver_options_parse(net, &options, NULL) < 0)
 		return;
-	result = request_config_changes(host_conf);
+	(void)netd_request_send(host_conf, "config.changes", json_object(), NETD_REQUEST_MS,
+				&result, NULL);
 	file = json_text(result, "file");
 	error = json_text(result, "error");
 	is_encrypted = options.encrypted || json_is_true(json_object_get(result, "encryptAll"));

@@ -18,6 +18,7 @@
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
 #include "host/why/dns.h"
+#include "host/why/external-client.h"
 #include "host/why/host-port.h"
 #include "host/why/kubernetes-pod-query.h"
 #include "host/why/probe-progress.h"
@@ -286,8 +287,10 @@ static void read_client_and_target(struct command_line *line, struct why *w)
 				   "specify a client and a target, as in: heddle why web db:5432");
 	w->client_arg = line->argc == 1 ? NULL : line->argv[0];
 	w->target_arg = line->argv[line->argc - 1];
-	if (w->outside_client.arrives_by_mesh && ip_parse(w->client_arg ?: "", &ip) < 0)
-		command_exit_usage(line, "--mesh needs the client's address as FROM");
+	if (w->outside_client.arrives_by_mesh && strcmp(w->client_arg ?: "", "outside") != 0 &&
+	    ip_parse(w->client_arg ?: "", &ip) < 0)
+		command_exit_usage(line,
+				   "--mesh needs the client's address or \"outside\" as FROM");
 }
 
 int command_why_diagnose(const struct host_conf *host_conf, struct command_line *line,

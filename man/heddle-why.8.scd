@@ -64,7 +64,8 @@ A cause (status 1)
 	away from its bridge is reported before any firewall rule.
 
 *cannot tell* (status 2)
-	There is no such evidence, or no cause was found. The output says how far the packet got.
+	There is no such evidence, or no cause was found. The output says how far the packet got. If an engine does not answer, or
+	this host has an overlay and its netd does not, an unknown name or a port that seems unpublished also has this status.
 
 ## Client and target
 
@@ -143,7 +144,8 @@ the connection to port 5432 of 10.64.0.130 is refused on node b; only that node 
 
 That query has the client's address as that host sees it, after any SNAT. If _FROM_ is in the subnet of the target's overlay, the probe
 arrives on the overlay's VXLAN device, and its reply is dropped before it leaves the target. For a service's published port, the query has
-*--mesh*. That host needs heddle 2.7.0 or later for either form of the query.
+*--mesh*. That host needs heddle 2.7.0 or later for either form of the query. If you gave no client address, the query has *outside*, which
+stands for that host's LAN and needs a release after 2.7.0.
 
 If a datagram arrives there, the command also tests whether a rule of this host drops the VXLAN packets that would carry the reply. If that
 host's netd sends no trace, but the target answers a ping through the tunnel, the fix is the same query, and for UDP the status is 2.
@@ -153,6 +155,8 @@ reach another task. If a container or a program of this host has the service's p
 
 If that task does not listen, and its engine has restarted it at least twice, last within a minute, the restart loop is the cause. The fix is the
 command that prints its log. The same goes for a service that has no task because a task of this host is between two runs.
+
+If no task has passed its health check yet, that is the cause, unless the task is on this host and does not listen on the port.
 
 A container of another host is unknown while it is stopped, or if it is only on that host's local networks.
 
@@ -195,7 +199,7 @@ namespace as _FROM_ and an address as _TARGET_.
 	case *--connect* connects from this host instead, and has no effect for a target on a macvlan.
 
 *--mesh*
-	Test a client that another node forwards through the routing mesh, as it does for a service's published port. _FROM_ must be an address.
+	Test a client that another node forwards through the routing mesh, as it does for a service's published port. _FROM_ must be an address or *outside*.
 	_TARGET_ is the task's own address and port.
 
 *-v*, *--verbose*

@@ -90,9 +90,8 @@ bool is_on_host_subnet(const struct ip_addr *ip, struct ip_net *ret)
 	return false;
 }
 
-/* Formats @ip for a rule.  The simulated client stands for its LAN, or else is a placeholder. */
-static const char *format_address(const struct why *w, const struct ip_addr *ip,
-				  char buf[IP_NET_STRLEN])
+const char *why_format_rule_address(const struct why *w, const struct ip_addr *ip,
+				    char buf[IP_NET_STRLEN])
 {
 	struct ip_net lan;
 
@@ -156,7 +155,7 @@ static char *suggest_stateless_reply_rule(const struct why *w, struct suggested_
 	char from[IP_STRLEN], to[IP_NET_STRLEN];
 
 	rule.saddr = ip_str(&reply->src, from);
-	rule.daddr = format_address(w, &reply->dst, to);
+	rule.daddr = why_format_rule_address(w, &reply->dst, to);
 	rule.proto = reply->proto;
 	rule.sport = reply->sport;
 	rule.excludes_syn = reply->proto == IPPROTO_TCP;
@@ -173,7 +172,7 @@ char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, b
 
 	rule.family = request.dst.family;
 	replies = rule;
-	rule.saddr = rule.saddr ?: format_address(w, &request.src, from);
+	rule.saddr = rule.saddr ?: why_format_rule_address(w, &request.src, from);
 	rule.daddr = ip_str(&request.dst, to);
 	rule.proto = request.proto;
 	rule.dport = request.dport;
@@ -315,7 +314,8 @@ void note_source_blocklist(struct why *w)
 					xstrndup(line + strspn(line, "\t "), RULE_SHOWN);
 
 				(void)why_blame(w, CAUSE_DEPENDS_ON_CLIENT, d->chain, d->table,
-						rule, cause_arg_ip(&w->outside_client.client_ip));
+						rule, cause_arg_ip(&w->outside_client.client_ip),
+						w->outside_client.arrives_by_mesh ? "--mesh " : "");
 				return;
 			}
 	}

@@ -129,3 +129,12 @@ char *cause_expand_text(const char *text, bool is_fix, const struct why *w,
 
 	return xcheck_alloc(fclose(out) == 0 ? ret : NULL);
 }
+
+char *cause_format_target_port(const struct why *w, uint16_t port)
+{
+	struct ip_addr ip;
+
+	if (ip_parse(w->target_host, &ip) == 0)
+		return xasprintf("port %u", port);
+	return fix_format("{1}:{2}", w->target_host, cause_arg_int(port));
+}

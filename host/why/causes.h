@@ -4,6 +4,7 @@
 #define WHY_CAUSES_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "host/why/fix-kind.h"
 
@@ -75,5 +76,10 @@ const char *cause_arg_int(long long number);
 const char *cause_arg_ip(const struct ip_addr *ip);
 /* Format an address that ":PORT" follows, so in brackets if it is IPv6. */
 const char *cause_arg_target(const struct ip_addr *ip);
+/*
+ * Formats the target with another @port, for a fix: "db:5432", or "port 5432" if the query has an
+ * address, since a container's address can change.  Return: owned by the caller.
+ */
+char *cause_format_target_port(const struct why *w, uint16_t port);
 
 #endif

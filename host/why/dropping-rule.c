@@ -115,6 +115,9 @@ static bool blame_heddle_rule(struct why *w, const char *verb, const char *traff
 		return true;
 	if (is_unpublished_port_from_outside(w))
 		return blame_unpublished_port(w, "heddle");
+	/* Only netd knows why a service refuses. */
+	if (strcmp(d->table, LB_TABLE) == 0 && diagnose_failed_netd_request(w))
+		return true;
 
 	return why_blame(w, CAUSE_RULE_OF_HEDDLE, verb, traffic, d->table, d->chain);
 }

@@ -4,6 +4,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <ifaddrs.h>
+#include <net/if.h>
 #include <netinet/in.h>
 #include <linux/rtnetlink.h>
 #include <string.h>
@@ -53,7 +55,7 @@ bool diagnose_name_for_external_client(struct why *w)
 	struct ip_addr ip;
 
 	if (!c)
-		return why_blame(w, CAUSE_NAME_OUTSIDE);
+		return diagnose_failed_request(w) || why_blame(w, CAUSE_NAME_OUTSIDE);
 	if (diagnose_stopped_container(w, c))
 		return true;
 	c = inventory_get_netns_owner(w, c);
@@ -72,6 +74,39 @@ bool diagnose_name_for_external_client(struct why *w)
 	(void)ip_str(&ip, w->target_host);
 
 	return false;
+}
+
+bool why_find_host_address(const struct why *w, uint8_t family, struct ip_addr *ret)
+{
+	const struct ip_addr outside_ip = simulated_host_ip(family);
+	struct ifaddrs *all = NULL;
+	struct ip_addr ip;
+	bool found = (find_uplink_address(family, &ip) ||
+		      why_find_source_address(&outside_ip, 53, &ip, NULL) == 0) &&
+		     is_address_for_visitors(&w->store, &ip, "");
+
+	if (!found && getifaddrs(&all) == 0) {
+		for (struct ifaddrs *a = all; a && !found; a = a->ifa_next)
+			if (a->ifa_addr && a->ifa_addr->sa_family == family &&
+			    !(a->ifa_flags & IFF_LOOPBACK)) {
+				ip = ip_from_sockaddr(a->ifa_addr, NULL);
+				found = is_address_for_visitors(&w->store, &ip, a->ifa_name);
+			}
+		freeifaddrs(all);
+	}
+	if (found)
+		*ret = ip;
+
+	return found;
+}
+
+struct ip_addr why_pick_outside_client(const struct why *w, uint8_t family)
+{
+	struct ip_addr host_ip;
+
+	if (why_find_host_address(w, family, &host_ip) && !find_network_by_ip(w, &host_ip))
+		return pick_lan_neighbour_ip(&host_ip);
+	return simulated_host_ip(family);
 }
 
 static int pick_client_address(void *data, struct err *)
@@ -168,6 +203,9 @@ bool open_simulated_client(struct why *w)
 	if (w->outside_client.arrives_by_mesh) {
 		if (!remote_place_client_on_mesh(w))
 			return why_blame(w, CAUSE_NO_MESH);
+		if (w->outside_client.is_client_ip_guessed)
+			w->outside_client.client_ip =
+				why_pick_outside_client(w, w->target_ip.family);
 	} else if (find_link_with_address(w->host_netns, &w->target_ip, &host_link) ||
 		   (!remote_place_client_on_overlay(w) && !aim_at_macvlan(w))) {
 		(void)pick_client_address(w, NULL);

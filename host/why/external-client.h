@@ -5,6 +5,8 @@
 
 #include <stdbool.h>
 
+#include "lib/base/ip.h"
+
 struct why;
 
 /*
@@ -21,5 +23,14 @@ bool open_simulated_client(struct why *w);
 bool diagnose_asymmetric_reply(struct why *w);
 /* Whether this host's interface @index has a default route, in any family and table. */
 bool has_default_route(int index);
+
+/*
+ * The address for ":8080": the source address of the default route, or else the host's first one.
+ * Return: whether the host has one of @family.
+ */
+bool why_find_host_address(const struct why *w, uint8_t family, struct ip_addr *ret);
+
+/* Return: an address on this host's LAN for a simulated client, or else a documentation address. */
+struct ip_addr why_pick_outside_client(const struct why *w, uint8_t family);
 
 #endif

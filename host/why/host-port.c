@@ -213,7 +213,7 @@ static bool explain_unpublished_port(struct why *w)
 	const struct inventory_container *listening_container = find_listening_container(w), *c;
 	size_t cursor = 0;
 
-	if (diagnose_restricted_service_port(w))
+	if (diagnose_restricted_service_port(w) || diagnose_failed_request(w))
 		return true;
 	if (w->client.is_container) {
 		if (listening_container)

@@ -357,13 +357,14 @@ static bool diagnose_loss_beyond_host(struct why *w)
 {
 	const struct packet *p = &w->probe_packet;
 	AUTO(nl_closep) struct nl *nl = NULL;
+	char client[IP_NET_STRLEN];
 	struct packet host_probe;
 	const enum host_trial trial = send_probe_from_host(w, &host_probe);
 
 	if (trial == HOST_GETS_REPLY && strcmp(host_probe.oifname, p->oifname) != 0)
 		return why_blame(w, CAUSE_POLICY_ROUTED, p->oifname, host_probe.oifname,
 				 w->target_ip.family == AF_INET6 ? "-6" : "-4",
-				 cause_arg_ip(&p->src));
+				 why_format_rule_address(w, &p->src, client));
 	if (diagnose_wrong_egress(w))
 		return true;
 	if (!w->client.is_container)

@@ -124,15 +124,11 @@ int why_probe_forwards_from_lan(const struct host_conf *host_conf, const struct 
 			 .server.netns = -1,
 			 .is_client_outside = true,
 			 .keeps_probes_on_host = true };
-	struct ip_addr host_ip;
 	int r = w.host_netns = netns_open_self(e);
 
 	if (r < 0)
 		return r;
-	w.outside_client.client_ip = why_find_host_address(&w, to->family, &host_ip) &&
-						     !find_network_by_ip(&w, &host_ip)
-					     ? pick_lan_neighbour_ip(&host_ip)
-					     : simulated_host_ip(to->family);
+	w.outside_client.client_ip = why_pick_outside_client(&w, to->family);
 	r = simulated_host_create(&w, &w.outside_client.client_ip, e);
 	if (r < 0)
 		return r;

@@ -101,7 +101,7 @@ bool diagnose_qualified_name(struct why *w)
 	if (net && client && !json_object_get(client->aliases_by_network, net->name))
 		return why_blame(w, CAUSE_NAME_OF_OTHER_NETWORK, net->name);
 	if (!inventory_find_container(w, name, client) && !why_service_exists(w, name))
-		return why_blame(w, CAUSE_NAME_UNKNOWN);
+		return diagnose_failed_request(w) || why_blame(w, CAUSE_NAME_UNKNOWN);
 	snprintf(w->target_host, sizeof(w->target_host), "%s", name);
 
 	return false;

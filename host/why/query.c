@@ -15,6 +15,7 @@
 #include "host/attachments/netns-target.h"
 #include "host/engines/engine.h"
 #include "host/why/address-owner.h"
+#include "host/why/cluster-request.h"
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
 #include "host/why/why.h"
@@ -144,6 +145,8 @@ static int open_client_container_netns(struct why *w, struct err *e)
 			    w->client_arg);
 	}
 	engine_add_silence_details(e);
+	if (why_get_netd_failure(w))
+		err_detail(e, "another host may have this container: %s", why_get_netd_failure(w));
 
 	return r;
 }

@@ -23,6 +23,7 @@
 #include "host/why/allow-list-steps.h"
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
+#include "host/why/cluster-request.h"
 #include "host/why/container-inventory.h"
 #include "host/why/fix-text.h"
 #include "host/why/indirect-node-path.h"
@@ -315,10 +316,12 @@ bool diagnose_dropped_vxlan(struct why *w)
 static char *suggest_remote_rule(const struct why *w, const struct trace_drop *d)
 {
 	const struct ip_addr *source = &w->probe_packet.post_nat_src;
-	const struct suggested_rule rule = { .traced_drop = d,
-					     .exec_prefix = "",
-					     .saddr = ip_is_set(source) ? cause_arg_ip(source)
-									: NULL };
+	char text[IP_NET_STRLEN];
+	const struct suggested_rule rule = {
+		.traced_drop = d,
+		.exec_prefix = "",
+		.saddr = ip_is_set(source) ? why_format_rule_address(w, source, text) : NULL
+	};
 	AUTO_FREE char *query = remote_format_query(w);
 
 	/* Only that host can tell what a rule of heddle enforces, or what the mesh needs of a rule. */
@@ -746,13 +749,13 @@ static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *
 /* No container of a live host has the address. */
 static bool diagnose_unassigned_address(struct why *w, const struct tunnel_host *host)
 {
-	AUTO_JSON json_t *response = NULL;
 	const struct inventory_container *c = find_target_on_dead_node(w);
+	AUTO_JSON json_t *response = why_request_from_netd(w, "node.list", json_object());
 	const char *dead_node, *ip;
 	struct why path;
 
-	(void)netd_request_send(w->host_conf, "node.list", json_object(), NETD_REQUEST_MS,
-				&response, NULL);
+	if (diagnose_failed_netd_request(w))
+		return true;
 	dead_node = c ? c->remote_node
 		      : json_text(find_json_object_by_member(json_object_get(response, "nodes"),
 							     "state", "dead"),
@@ -791,7 +794,9 @@ bool diagnose_absent_overlay(struct why *w)
 		return false;
 	inventory_add_remote_containers(w);
 	c = inventory_get_container_by_ip(w, &w->target_ip);
-	if (!c || !*c->remote_node)
+	if (!c)
+		return diagnose_failed_netd_request(w);
+	if (!*c->remote_node)
 		return false;
 	if (w->client.is_container)
 		return why_blame(w, CAUSE_OVERLAY_APART, c->name, c->remote_node, net->name);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "host/why/address-owner.h"
+#include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/fix-text.h"
 #include "host/why/route.h"
@@ -34,9 +35,13 @@ char *remote_format_query(const struct why *w)
 	const bool used_mesh = remote_probe_used_mesh(w);
 	/* That host would take any other address for a machine on its LAN. */
 	const bool can_simulate = used_mesh || (net && network_find_subnet(net, source));
+	const char *client = can_simulate ? cause_arg_ip(source) : "host";
 
-	return fix_format("{=1}{2} {3}:{4}{5}", used_mesh ? "--mesh " : "",
-			  can_simulate ? cause_arg_ip(source) : "host",
+	/* That host would take a guessed address for the real client, and advise a rule for it alone. */
+	if (used_mesh && is_simulated_client(w, source))
+		client = "outside";
+
+	return fix_format("{=1}{2} {3}:{4}{5}", used_mesh ? "--mesh " : "", client,
 			  cause_arg_target(&w->dnat_ip), cause_arg_int(w->dnat_port),
 			  w->proto == IPPROTO_UDP ? "/udp" : "");
 }

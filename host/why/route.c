@@ -10,6 +10,7 @@
 
 #include "host/networks/bridge.h"
 #include "host/why/address-owner.h"
+#include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/macvlan-host-access.h"
 #include "host/why/probe.h"
@@ -141,7 +142,7 @@ bool diagnose_forwarding_route(struct why *w)
 	const char *const option = w->target_ip.family == AF_INET6 ? "-6" : "-4";
 	const struct packet *p = &w->probe_packet;
 	AUTO(nl_closep) struct nl *nl = NULL;
-	char device[IFNAMSIZ];
+	char device[IFNAMSIZ], client[IP_NET_STRLEN];
 	int index, r;
 
 	if (!why_probe_was_seen_in(p, w->host_netns) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
@@ -165,7 +166,8 @@ bool diagnose_forwarding_route(struct why *w)
 
 	/* A prohibit, unreachable or blackhole route, or a routing rule of that type. */
 	if (route_find_connected_link(nl, &w->target_ip, NULL) > 0)
-		return why_blame(w, CAUSE_RULE_OF_ROUTES, cause_arg_ip(&p->src), option);
+		return why_blame(w, CAUSE_RULE_OF_ROUTES,
+				 why_format_rule_address(w, &p->src, client), option);
 	return why_blame(w, CAUSE_HOST_ROUTE_SAYS_NO, why_route_type_of_errno(-r), option);
 }
 

@@ -21,7 +21,7 @@ bool diagnose_service_vip(struct why *w);
  */
 bool diagnose_service_task(struct why *w);
 
-/* Nothing has the host's port at this address.  Return: whether a service has it at another. */
+/* Nothing has the host's port at this address.  Return: whether a service has it at another, or for the other protocol. */
 bool diagnose_restricted_service_port(struct why *w);
 
 /* A task refuses.  Return: whether the client has used the service's published port with its VIP. */
@@ -34,7 +34,7 @@ bool diagnose_wrong_service_port(struct why *w, const char *ports, uint16_t firs
 void note_service(struct why *w);
 
 bool why_service_exists(const struct why *w, const char *name);
-/* Return: netd's service.inspect, owned by the caller; NULL if it knows no such service. */
+/* Return: netd's service.inspect, owned by the caller; NULL if it knows no such service, or does not answer. */
 json_t *why_inspect_service(const struct why *w, const char *name);
 /* Return: the task in that answer that has @address, or NULL. */
 const json_t *why_find_service_task(const json_t *details, const struct ip_addr *address);

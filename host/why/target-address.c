@@ -14,6 +14,7 @@
 #include "host/why/route.h"
 #include "host/why/service-vip.h"
 #include "host/why/subnet-overlap.h"
+#include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/docker/dockerd-client.h"
@@ -52,7 +53,8 @@ static bool diagnose_client_in_subnet(struct why *w)
 	inventory_add_remote_containers(w);
 
 	return !inventory_get_container_by_ip(w, client_ip) &&
-	       why_blame(w, CAUSE_CLIENT_IN_SUBNET, net->name, ip_net_str(&subnet->subnet, text));
+	       (diagnose_failed_netd_request(w) ||
+		why_blame(w, CAUSE_CLIENT_IN_SUBNET, net->name, ip_net_str(&subnet->subnet, text)));
 }
 
 bool diagnose_target_address(struct why *w)
@@ -69,6 +71,10 @@ bool diagnose_target_address(struct why *w)
 		return true;
 	if (w->is_target_service && diagnose_service_task(w))
 		return true;
+	/* A port without a listener is the deeper cause, which shows only for a task of this host. */
+	if (w->service.are_all_tasks_starting)
+		return diagnose_target_listener(w) ||
+		       why_blame(w, CAUSE_TASKS_STARTING, w->service.name);
 	if (w->is_target_service)
 		return diagnose_client_in_subnet(w);
 	if (w->client.is_container && ip_is_loopback(&w->target_ip)) {

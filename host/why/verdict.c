@@ -8,7 +8,9 @@
 #include <string.h>
 
 #include "host/base/interruption.h"
+#include "host/engines/engine.h"
 #include "host/why/causes.h"
+#include "host/why/cluster-request.h"
 #include "host/why/compose-fix.h"
 #include "host/why/fix-text.h"
 #include "host/why/probe.h"
@@ -178,6 +180,34 @@ bool why_set_cause_unknown(struct why *w, const char *text)
 	w->outcome = WHY_UNKNOWN;
 
 	return true;
+}
+
+/* Ends the diagnosis as unknown, with the texts of @cause, if there is a @failure. */
+static bool report_failure(struct why *w, enum cause cause, const char *failure)
+{
+	if (!failure)
+		return false;
+	(void)why_blame(w, cause, failure);
+	w->outcome = WHY_UNKNOWN;
+
+	return true;
+}
+
+bool diagnose_failed_netd_request(struct why *w)
+{
+	return report_failure(w, CAUSE_OWN_NETD_FAILS, why_get_netd_failure(w));
+}
+
+bool diagnose_failed_request(struct why *w)
+{
+	if (w->is_caller_unprivileged)
+		return false;
+
+	/* dockerd refuses ordinary users, and has none of their containers. */
+	return diagnose_failed_netd_request(w) ||
+	       report_failure(w, CAUSE_ENGINE_FAILS, engine_describe_silence(ENGINE_PODMAN)) ||
+	       (!host_is_rootless() &&
+		report_failure(w, CAUSE_ENGINE_FAILS, engine_describe_silence(ENGINE_DOCKER)));
 }
 
 void why_print_verbose(const struct why *w, const char *fmt, ...)

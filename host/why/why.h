@@ -22,6 +22,7 @@
  *	confined-file-read.c		files that a container controls
  *	read-file-run-command.c		files and commands of the host
  *	container-inventory.c		the containers of all engines, also stopped and remote ones
+ *	cluster-request.c		requests to netd, and their failures
  *	container-state.c		causes in a container's state and networks
  *	other-networks.c		causes that show only across a container's networks
  *	compose-fix.c			fixes for Compose's containers, as keys of compose.yaml
@@ -133,6 +134,7 @@ struct why {
 		size_t n_tasks;
 		char container_id[128]; /* of the task that the diagnosis follows; "": none */
 		char network[NETWORK_NAME_MAX + 1]; /* "" until the diagnosis looks for a task */
+		bool are_all_tasks_starting;
 		/* The query has the VIP and a published port, which forwards to this one; 0: no. */
 		uint16_t meant_port;
 	} service;
@@ -178,6 +180,10 @@ bool why_set_cause_of_row(struct why *w, enum cause cause, const char *const arg
 bool why_adopt_cause(struct why *w, const struct why *other);
 /* Ends the diagnosis without a cause. @text: what is known, or "". Return: true. */
 bool why_set_cause_unknown(struct why *w, const char *text);
+/* Ends it as unknown if netd has failed to list the cluster's containers, services or nodes. */
+bool diagnose_failed_netd_request(struct why *w);
+/* The same, also for an engine.  Call it before a cause that says that no container or service exists. */
+bool diagnose_failed_request(struct why *w);
 /* Prints a step's result, with --verbose only. */
 void why_print_verbose(const struct why *w, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));

@@ -946,8 +946,11 @@ for i in range(1000):
 	broken host "nft 'table ip own { chain lead { type nat hook prerouting priority -150; udp dport 53 dnat to 192.0.2.1; }; }'" 'a b:80' \
 		'a rule of this host redirects DNS queries to 192.0.2.1, which cannot resolve b: table own, chain lead'
 	in_ns host nft delete table ip own
+	fails a "$c.shop:80" 'it is not on the network shop'
 	fails a "$c:80" 'c is on the network shop only, and a is not'
 	do_and_connect "$fix" a "$c:80"
+	fails a postgres.web.heddle.internal:80 'no container and no machine has the name postgres'
+	[[ $fix == 'Correct the name, or start that container'* ]] || fail "another fix"
 	fails a "${b}b:80" 'no container and no machine has the name bb'
 	[[ $fix == "Did you mean $b?" ]] || fail "another fix"
 	in_ns host iptables -A INPUT -p udp --dport 53 -j DROP
@@ -978,5 +981,5 @@ for i in range(1000):
 	assert_ok
 	[[ $(jq -r .result <<<"$out") == connects && $(in_ns b nstat -asz TcpPassiveOpens) =~ Opens\ +0\  ]]
 	run_heddle why --json "$(netns_name a)" 10.1.0.3:85
-	[[ $status == 1 && $(jq -r '.result, .cure' <<<"$out") == $'fault\nUse 10.1.0.3:'*', or start the program on port 85.' ]]
+	[[ $status == 1 && $(jq -r '.result, .cure' <<<"$out") == $'fault\nUse port '*', or start the program on port 85.' ]]
 }

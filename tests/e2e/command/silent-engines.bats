@@ -88,6 +88,19 @@ mock_podman() {
 	fails_with 'podman does not answer within 15 s, so it may have' heddle a network connect web app
 }
 
+@test "why denies no name and no port while dockerd fails" {
+	on_host a ip netns add c1
+	heddle a attach --network web --resolv-conf c1
+	mock_dockerd 'while read -r line && [ ${#line} -gt 1 ]; do :; done; printf "HTTP/1.0 %s\r\n\r\n[]" "$(cat /run/status)"'
+	on_host a sh -c 'echo 500 >/run/status'
+	capture heddle a why c1 db:80
+	[[ $status == 2 && $out == *'status 500'*'so its containers are unknown'* ]] || fail "a name"
+	capture heddle a why :8080
+	[[ $status == 2 && $out == *'so its containers are unknown'* ]] || fail "a port"
+	on_host a sh -c 'echo 200 >/run/status'
+	fails_with 'port 8080 is not published' heddle a why :8080
+}
+
 @test "prune asks a Podman that has only a database, and keeps a network while it fails" {
 	mock_podman 'exit 125'
 	on_host a mkdir -p /var/lib/containers/storage

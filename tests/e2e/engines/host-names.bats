@@ -160,6 +160,7 @@ start_dnsmasq() {
 	reaches_by_name() { [[ $(on_host a "$PY_DIR/addresses.py" tcp "$(on_host a getent ahostsv4 "$1" | awk '{ print $1; exit }')" 80 1) != nothing ]]; }
 	wait_for reaches_by_name web.shop_default.heddle.internal
 	wait_for reaches_by_name hello.blue.heddle.internal
+	fails_with 'Use the name web.shop_default.heddle.internal.' heddle a why web:80
 	wait_for heddle a why http://web.shop_default.heddle.internal
 	wait_for fails_with 'no container or service named task on the network shop_default' heddle a why task.shop_default.heddle.internal:80
 	fails_with 'names no network of this host' heddle a why web.heddle.internal:80

@@ -3,7 +3,7 @@
 #
 # heddle why on a service: the verdict is about the task that the load balancer picked for the probe.
 #
-# covers: host/why/service-vip.*
+# covers: host/why/{cluster-request,service-vip}.*
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; the libraries set variables
 load ../../lib/cluster
@@ -103,12 +103,17 @@ b_says() {
 	settle a b
 	vip=$(netd_ask a service.inspect '{"name": "hello"}' | jq -r '.vips[0] | sub("/.*"; "")')
 	wait_for says a 0 'The probe went to three on node b, the only task of the service hello' client "$vip:80"
-	says a 1 "its tasks' port is 80*Use $vip:80." client "$vip:8080"
+	says a 1 "its tasks' port is 80*Use port 80." client "$vip:8080"
 	says a 1 "is in the subnet 10.77.0.0/24 of the network web" 10.77.0.200 :8080
 	[[ $(heddle b why "$(container_address a client 4)" "$(host_ip b):8080") != *'is in the subnet'* ]]
 	says a 1 'the service front has no task*Start a container with the alias front' :80
 	daemon_start a server socat TCP-LISTEN:80,fork,reuseaddr EXEC:true
 	wait_for says a 0 '→ this host*The service front publishes port 80 too' "$(host_ip a):80"
+
+	says a 1 'the service front publishes port 80 for tcp, not for udp*--publish-add 80:80/udp front*opens the port' :80/udp
+	fix=${fix#*\`heddle }
+	eval "heddle a ${fix%\`*}"
+	wait_for says a 1 'the service front has no task' :80/udp
 
 	# Host b simulates the client with the address that it sees.
 	says a 0 'up to the container.*traced up to the container on node b' 10.99.0.77 :8080/udp
@@ -139,6 +144,85 @@ b_says() {
 	done | on_host a nft -f -
 	heddle a network update --allow-ingress 192.168.1.0/24 web
 	wait_for says a 1 '--allow-ingress-add 10.99.0.77' 10.99.0.77 :8080
+}
+
+# start_overlay: a client on host a, and a machine on the LAN
+start_overlay() {
+	cluster_start a b
+	host_start pc
+	gateway_answers a b
+	heddle a network create --scope swarm --subnet 10.77.0.0/24 web
+	network_everywhere web a b
+	container_attach a client --network web --resolv-conf
+}
+pc_connects() { on_host pc socat -u /dev/null "TCP:$(host_ip a):8080,connect-timeout=1"; }
+
+@test "the task's host advises a rule for the whole LAN, and no other container" {
+	local fix
+	start_overlay
+	heddle a service create --network web -p 8080:80 hello
+	task b three
+	container_attach b billing --network web
+	wait_for pc_connects
+	wait_for says a 1 'is refused on node b' client billing:80
+	b_says 1 'no program of billing listens on port 80*Start the program there.'
+	says a 1 'is refused on node b' client three:82
+	b_says 1 'but on 8[01]*Use port 8[01], or start'
+
+	on_host b nft 'table inet own { chain pass { type filter hook forward priority 0; policy drop; ct state established accept; }; }'
+	not pc_connects
+	says a 1 'On b: heddle why --mesh outside ' :8080
+	b_says 1 'chain pass*saddr 10.99.0.0/24 '
+	on_host b sh -c "$fix"
+	wait_for pc_connects
+}
+
+@test "why names the health check that no task has passed, or a local task's closed port" {
+	local fix
+	start_overlay
+	heddle a service create --network web -p 8080:80 --health-tcp 9 --health-interval 100ms --health-start-period 1h hello
+	task b three
+	wait_for has_tasks a 1
+	settle a b
+	not pc_connects
+	says a 1 'none of its tasks has passed its health check yet' client hello:80
+	says a 1 'none of its tasks has passed its health check yet' :8080
+	says b 1 'none of its tasks has passed its health check yet' :8080
+	heddle b service update --publish-add 8082:82 hello
+	wait_for says b 1 'port 82 of three, where no program listens' :8082
+	daemon_start b check ip netns exec three socat TCP-LISTEN:9,fork,reuseaddr EXEC:true
+	wait_for pc_connects
+	says a 0 'It connects' :8080
+}
+
+@test "without its own netd, why denies no container and no service" {
+	local fix query
+	start_overlay
+	heddle a service create --network web -p 8081:80 idle
+	container_attach b older --network web # so that b owns addresses
+	settle a b
+	netd_stop a
+	heddle b service create --network web -p 8080:80 hello
+	task b three
+	for query in 'client three:80' 'client three.web.heddle.internal:80' :8080 :8081; do
+		# shellcheck disable=SC2086 # a client and a target
+		says a 2 'netd does not answer*Start heddle-netd.service' $query
+	done
+	fails_with 'another host may have this container: netd does not answer' heddle a why three client:80
+	netd_start a
+	wait_for says a 0 'It connects' client three:80
+	wait_for says a 0 'It connects' :8080
+	says a 1 'port 8099 is not published' :8099
+}
+
+@test "doctor notes that netd has failed to list the services" {
+	cluster_start a
+	# This proxy turns the request into one that lacks a parameter.
+	on_host a mv /run/heddle/netd.sock /run/netd-itself.sock
+	on_host a tee /run/proxy <<<'sed -u s/service.list/service.inspect/ | socat - UNIX-CONNECT:/run/netd-itself.sock'
+	daemon_start a proxy socat UNIX-LISTEN:/run/heddle/netd.sock,fork EXEC:'sh /run/proxy'
+	wait_for netd_ask a status
+	[[ $(heddle a doctor) == *'the check netd could not run completely'* ]]
 }
 
 @test "why finds no fault in a healthy service on a Docker host" {

@@ -145,13 +145,16 @@ function findNamedTarget(from, to, port) {
 	return name && { name, target: withPort(name, port) };
 }
 
+/* The fixes of these causes advise another port, and have the target's name only if the query has it. */
+const WRONG_PORT_CAUSES = ['PROGRAM_OTHER_PORT', 'PORT_OF_HOST', 'PUBLISHED_PORT_AT_VIP'];
+
 /*
- * Returns the answer of `heddle why` from card @from to @address and @port, with the `target` that it is about.  A fix can repeat the address,
- * which may change.  The answer is then the one for @byName, if that fails for the same cause.
+ * Returns the answer of `heddle why` from card @from to @address and @port, with the `target` that it is about.  For a wrong port, it is
+ * the answer for @byName, if that fails for the same cause.
  */
 async function askWhy(from, address, port, byName) {
 	const ask = async target => ({ ...await request('/why', whyName(from), target), target });
-	const answer = await ask(withPort(address, port)), named = byName && answer.fix?.includes(address) && await ask(byName.target);
+	const answer = await ask(withPort(address, port)), named = byName && WRONG_PORT_CAUSES.includes(answer.causeId) && await ask(byName.target);
 	return named && named.causeId === answer.causeId ? named : answer;
 }
 

@@ -288,15 +288,14 @@ def test_container_that_has_just_exited(page):
     page.wait("#news", "The connections of 1 container are not shown, as their namespaces cannot be entered.")
 
 
-def test_fix_keeps_the_address_if_the_name_fails(page):
+def test_fix_has_no_name_that_fails(page):
     host = shop()
-    address = host.ips["shop-db-1", "shop_back"]
     host.routes["/refused"] = {host.key("shop-web-1", "shop-db-1", 5433): True}
-    host.routes["/why"] = {"result": "fault", "causeId": "wrong-port", "fix": f"Use {address}:5432."}
+    host.routes["/why"] = {"result": "fault", "causeId": "PROGRAM_OTHER_PORT", "fix": "Use port 5432."}
     host.routes["/why?shop-web-1&shop-db-1%3A5433"] = {"result": "fault", "causeId": "no-dns", "fix": "Enable DNS."}
     host.routes["/networks"][1]["Containers"] = {hashlib.sha256(b"shop-db-1").hexdigest(): {"DNSNames": ["shop-db-1"]}}
     page.open(host)
-    page.wait("#news li", f"Fix: Use {address}:5432.")
+    page.wait("#news li", "Fix: Use port 5432.")
     assert "/why?shop-web-1&shop-db-1:5433" in host.requests
 
 

@@ -2,13 +2,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # cluster-diagnosis - heddle why agrees with real connections across the hosts of random clusters; see tests/README.md
-# covers: host/why/{remote-*,service-vip.*}
+# covers: host/why/{cluster-request.*,remote-*,service-vip.*}
 
 load ../../lib/base
 
-# These seeds have a listener on loopback, firewalls on a task's host, a detached task, and a host's program on the front service's port.
+# These seeds have starting tasks, firewalls on a task's host, listeners on loopback, and a stopped netd.
 @test "why makes no false claim in three random clusters, and its advice does no harm" {
-	run env HEDDLE_PLUGINS="$PLUGINS" "$TOP_DIR/tests/scenarios/diagnosis/run.py" --clusters --seed 2 --seeds 3 --patience 3
+	run env HEDDLE_PLUGINS="$PLUGINS" "$TOP_DIR/tests/scenarios/diagnosis/run.py" --clusters --seed 23 --seeds 3 --patience 3
 	echo "$output"
 	[[ $status == 0 ]]
 	[[ $output != *'| 0 of '* ]] || fail "why names no cause, gives no advice, or never leads to another host"

@@ -100,20 +100,31 @@ node_add() {
 	echo "$pid" >"/run/$1.pid"
 	on_node "$1" sysctl -qew net.ipv4.conf.{all,default}.rp_filter=2 net.bridge.bridge-nf-call-ip{,6}tables="$3"
 	echo "name = $1" | on_node "$1" tee /etc/heddle/netd.conf >/dev/null
-	on_node "$1" netd >"/run/$1.log" 2>&1 &
+	# shellcheck disable=SC2016 # for the host's shell
+	on_node "$1" sh -c 'echo $$ >/run/netd.pid; exec netd' >"/run/$1.log" 2>&1 &
 	retry on_node "$1" ask status
 }
 
 # node_join HOST
 node_join() { on_node "$1" heddle cluster join "$(on_node h1 ask token.create | jq -r .token)" 192.168.1.11; }
 
-# nodes_agree HOST…: they see each other, have the same rows, and have programmed their kernels
+# nodes_agree HOST…: they see each other and no further node, have the same rows, and have programmed their kernels
 nodes_agree() {
 	local host
-	for host; do on_node "$host" ask node.list | jq -e --argjson n $# '[.nodes[] | select(.state == "alive")] | length == $n' || return; done
+	for host; do on_node "$host" ask node.list | jq -e --argjson n $# '[.nodes[] | select(.state | IN("alive", "suspect"))] | length == $n and all(.state == "alive")' || return; done
 	for host; do on_node "$host" ask status; done | jq -es 'all(.networks | .programming or .publishing or .confirming | not)
 		and ([.[].networks.digests // {} | to_entries[]] | group_by(.key) | all(unique | length == 1))'
 }
+
+# node_stop_netd HOST
+node_stop_netd() {
+	kill "$(on_node "$1" cat /run/netd.pid)"
+	retry netd_is_stopped "$1"
+}
+netd_is_stopped() { ! on_node "$1" ask status; }
+
+# add_failing_check HOST SERVICE: the service's new tasks stay in the state "starting"
+add_failing_check() { on_node "$1" heddle service update --health-tcp 9 --health-start-period 1h "$2"; }
 
 # node_place_add HOST CONTAINER: the links let the other functions and traffic.py find it
 node_place_add() {

@@ -13,6 +13,7 @@ class ClusterObstacle(NamedTuple):
     scope: str
     causes: set[str]
     # A script with the functions of bed.bash.  $host is a host, $container one of its containers, and $attach attaches that without an alias.
+    # $service is the container's service.
     script: str = ""
     # The container's servers that move or start, by port.  None stops the server.
     servers: dict[int, str | None] = {}
@@ -36,6 +37,9 @@ CLUSTER_OBSTACLES = {
     "container-resets": ClusterObstacle("container", {"RULE_INSIDE"}, "filter_chain input 'tcp dport 80 reject with tcp reset' $container"),
     "container-detached": ClusterObstacle("container", GONE, "on_node $host heddle detach $container"),
     "alias-forgotten": ClusterObstacle("tasks", {"NO_TASK"}, "on_node $host heddle detach $container; retry on_node $host $attach"),
+    "tasks-starting": ClusterObstacle("tasks", {"TASKS_STARTING"},
+                                      "add_failing_check $host $service; on_node $host heddle detach $container; "
+                                      "retry on_node $host $attach --alias $service"),
 
     "private-sources-only": ClusterObstacle("host", HOST_RULE, "admit_only_private_sources $host"),
     "nft-forward-policy": ClusterObstacle("host", HOST_RULE, "filter_chain forward 'policy drop' $host"),
@@ -43,6 +47,8 @@ CLUSTER_OBSTACLES = {
     "nft-input-policy": ClusterObstacle("host", HOST_RULE,
                                         f"filter_chain input 'policy drop; {ESTABLISHED}; iif lo accept; {ICMP}; {CLUSTER_PORTS}' $host"),
     "vxlan-port-closed": ClusterObstacle("host", TUNNEL, "filter_chain input 'udp dport 4789 drop' $host"),
+    # ClusterTrial.stop_netd() places it.
+    "netd-stopped": ClusterObstacle("host", {"ENTRY_WITHOUT_NETD", "NETD_SILENT_THERE", "TASKS_LOST", "TASKS_UNKNOWN", "NODE_DEAD"}),
 }
 
 # The true causes of what fails without any obstacle, by the end of the connection's kind.

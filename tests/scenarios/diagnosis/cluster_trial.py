@@ -61,9 +61,26 @@ class ClusterTrial(Trial):
         if not container:
             run_in_bed(f"host={place}; {obstacle.script}")
             return
-        run_in_bed(f"host={container.host} container={place} attach='{container._replace(service='').attach_command()}'; {obstacle.script}")
+        attach = container._replace(service="").attach_command()
+        run_in_bed(f"host={container.host} container={place} service={container.service} attach='{attach}'; {obstacle.script}")
         for port, address in obstacle.servers.items():
             self.traffic.serve(place, port, PUBLIC_PORTS.get(port, "tcp"), address)
+
+    def stop_netd(self, host: str) -> None:
+        """The host also misses what appears afterwards: the services' published ports, and the other hosts' containers that are not tasks."""
+        others = [other for other in self.layout.hosts if other != host]
+        before, after = [], [f"node_stop_netd {host}"]
+        for container in self.layout.get_tasks(""):
+            if container.host != host and container.name not in self.find_removed_tasks():
+                before.append(f"on_node {container.host} heddle detach {container.name}")
+                after.append(f"retry on_node {container.host} {container.attach_command()}")
+        for service in self.layout.services:
+            update = f"on_node {others[0]} heddle service update"
+            for mapping in service.mappings:
+                before.append(f"{update} --publish-rm {mapping.port}/{mapping.protocol} {service.name}")
+                after.append(f"{update} --publish-add {mapping} {service.name}")
+        run_in_bed("\n".join([*before, self.layout.settle_command, *after]))
+        self.layout.settle_command = f"retry nodes_agree {' '.join(others)}"
 
     def build(self) -> None:
         run_in_bed("\n".join(self.layout.commands))
@@ -82,12 +99,14 @@ class ClusterTrial(Trial):
         for name, places in self.victims.items():
             for place in places:
                 self.place_obstacle(name, place)
+        for host in self.victims.get("netd-stopped", []):  # last, because other obstacles need netd
+            self.stop_netd(host)
         self.connections = [connection for connection in self.connections if connection.client not in self.victims.get("container-detached", [])]
         self.settle()
         self.measure()
 
     def find_removed_tasks(self) -> set[str]:
-        return {*self.victims.get("container-detached", []), *self.victims.get("alias-forgotten", [])}
+        return {place for name in ("container-detached", "alias-forgotten", "tasks-starting") for place in self.victims.get(name, [])}
 
     def get_servers(self, connection: Connection) -> list[Container]:
         return [self.containers[name] for name in connection.servers]

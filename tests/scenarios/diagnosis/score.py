@@ -12,6 +12,7 @@ CLAIM = "`why` makes no false claim"
 VERDICT = "`why` gives the right verdict, not counting UDP to another machine"
 CAUSE = "`why` names a true cause of a failure, if need be on the second host"
 CURE = "its commands fix the connection"
+REACHED = "a real client connects once its commands have run"
 HARMLESS = "its advice does no harm"
 FINDING = "doctor names a fault that it looks for and that breaks a connection"
 SILENCE = "doctor is silent on a healthy host"
@@ -89,6 +90,10 @@ def judge_cluster(cluster: Record) -> Iterator[Observation]:
         if not answer["works"] and not (last["status"] == 0 and answer["answering"]):
             yield CAUSE, not false_claim and last["status"] == 1 and last["id"] in answer["true_causes"], ""
             yield SECOND, "second" in answer, ""
+    # A rule is for one task, so one task's answer is enough.  New advice means that another obstacle or task remains.
+    for cure in cluster["cures"]:
+        if cure["is_answered"] or not cure["has_more_advice"]:
+            yield REACHED, cure["is_answered"], f"{cure['question']} still fails after {cure['steps']}, with {cure['last']!r}"
     yield from judge_advice(cluster)
 
 
@@ -99,7 +104,7 @@ class Scoring(NamedTuple):
 
 
 HOSTS = Scoring("hosts", judge_host, {CLAIM: 99.5, VERDICT: 95, CURE: 95, HARMLESS: 100, FINDING: 97, SILENCE: 100, NO_COMMAND: None, CHANGED: None})
-CLUSTERS = Scoring("clusters", judge_cluster, {CLAIM: 99, HARMLESS: 100, CAUSE: None, SECOND: None})
+CLUSTERS = Scoring("clusters", judge_cluster, {CLAIM: 99, REACHED: 95, HARMLESS: 100, CAUSE: None, SECOND: None})
 
 
 def print_disagreements(scoring: Scoring, record: Record) -> None:

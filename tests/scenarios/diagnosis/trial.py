@@ -165,7 +165,10 @@ class Trial:
             is_cured = self.works(connection)
             if not is_cured:
                 advice = get_advice(connection)
-        return {"question": str(connection), "steps": steps, "is_cured": is_cured, "last": advice.text} if steps else None
+        if not steps:
+            return None
+        return {"question": str(connection), "steps": steps, "is_cured": is_cured, "last": advice.text, "has_more_advice": bool(advice.fix) and
+                advice.fix not in steps, "is_answered": is_cured or connection in get_working(self.reached)}
 
     def try_fixes(self, answers: dict[Connection, Record]) -> None:
         """Follows the advice for some of the failures."""

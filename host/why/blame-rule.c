@@ -172,6 +172,7 @@ char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, b
 
 	rule.family = request.dst.family;
 	replies = rule;
+	replies.saddr = NULL; /* the caller's is the client, to which the replies go */
 	rule.saddr = rule.saddr ?: why_format_rule_address(w, &request.src, from);
 	rule.daddr = ip_str(&request.dst, to);
 	rule.proto = request.proto;

@@ -76,6 +76,15 @@ assert_fixed() {
 	assert_fixed b
 }
 
+# bats test_tags=br_netfilter
+@test "the rules for the other host's drop policy also accept the replies" {
+	on_host b sysctl -qw net.bridge.bridge-nf-call-iptables=1 || skip "kernel: no br_netfilter"
+	on_host b nft 'table inet own { chain pass { type filter hook forward priority 0; policy drop; }; }'
+	why 1 'the other host, b, drops the packet: chain pass of table own (default policy)'
+	on_host b sh -c "${fix#On b: }"
+	wait_for in_container a web socat -u /dev/null TCP:10.30.0.102:80,connect-timeout=1
+}
+
 @test "anti-spoofing is named if a container is the gateway, and pin=false lets it route" {
 	join b near 10.30.0.103
 	in_container b db ip address add 10.200.0.1/32 dev lo

@@ -115,6 +115,8 @@ class ClusterTrial(Trial):
         """Returns the causes of the obstacles at the connection's containers and hosts, and of the layout if that closes it."""
         places = {connection.host, connection.client, *connection.servers, *(server.host for server in self.get_servers(connection))}
         causes = {cause for name, victims in self.victims.items() if places.intersection(victims) for cause in CLUSTER_OBSTACLES[name].causes}
+        if "NO_TASK" in causes and "netd-stopped" in self.victims:  # that node could run a task
+            causes.add("TASKS_UNKNOWN")
         if connection not in get_working(self.healthy):
             causes |= LAYOUT_CAUSES.get(connection.kind.split(">")[1], set())
         return causes

@@ -316,13 +316,12 @@ in place. If the rule is deleted, containers are cut off until the next ADD.
 
 A dockerd that starts later sets the policy DROP if forwarding has heddle's value 2. While it has that value, and _/usr/bin/dockerd_,
 _/usr/sbin/dockerd_ or _/var/lib/docker_ exists, ADD therefore adds the rule to FORWARD in advance. If that fails, ADD only warns.
-*Containers then bypass rules that you append to FORWARD*, until the next ADD or *heddle repair*; rules that you insert apply at once.
-*heddle restore-host* deletes the rule, and leaves the empty chain. Any rule in FORWARD turns off _fastpath_ true, so a network with that
-value does not add the rule in advance.
+*Containers then bypass rules that you append to FORWARD*, until the next ADD or repair, which the watcher runs at once. Rules that you insert always apply.
+*heddle restore-host* deletes the rule, and leaves the empty chain. Like any rule in FORWARD, it turns off _fastpath_ true on all networks.
+A network with that value therefore does not add the rule in advance, and a later dockerd can cut it off.
 
-Docker 27 and earlier protect unpublished ports only by the policy, so heddle does not mark packets to Docker's bridges. A bridge that Docker creates
-later is open to heddle's containers until the next ADD or repair. Of the bridges that dockerd recreates at its start, that affects only those
-with custom names.
+Docker 27 and earlier protect unpublished ports only by the policy, so heddle does not mark packets to Docker's bridges. Before dockerd starts,
+ADD reads their names from its database. A Docker network that you create later is open to heddle's containers until the next ADD or repair.
 
 If INPUT drops by default, ADD inserts the accept rule for the mark there too, for both IPv4 and IPv6. In INPUT, only the containers' DNS
 queries, pings and IPv6 neighbour discovery carry the mark, so all other ports of the host stay closed. If this rule cannot be added, ADD

@@ -15,6 +15,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/engine-bridges.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/subprocess.h"
 #include "lib/docker/dockerd-store.h"
 #include "lib/firewall/elements/owned-nft-elements.h"
@@ -79,7 +80,7 @@ static int collect_docker_bridge(const struct nft_dumped_rule *rule, void *data)
 	return 0;
 }
 
-/* The default names of the bridges that dockerd creates when it starts. */
+/* The bridges that dockerd creates when it starts. */
 static void list_expected_bridges(struct docker_bridges *bridges)
 {
 	AUTO(engine_network_list_freep)
@@ -88,8 +89,11 @@ static void list_expected_bridges(struct docker_bridges *bridges)
 
 	owned_elements_append(&bridges->wanted, bridges->set, DOCKER_DEFAULT_BRIDGE);
 	engine_network_foreach(networks, network) {
+		const char *own = json_text(network->options, "com.docker.network.bridge.name");
+
 		snprintf(name, sizeof(name), HASHED_BRIDGE_PREFIX "%.12s", network->id);
-		owned_elements_append(&bridges->wanted, bridges->set, name);
+		if (strcmp(network->driver, "bridge") == 0)
+			owned_elements_append(&bridges->wanted, bridges->set, *own ? own : name);
 	}
 }
 

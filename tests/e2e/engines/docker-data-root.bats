@@ -86,8 +86,10 @@ has_closed_ports() { [[ $(docker_findings) == *"note: the published ports of Doc
 }
 
 @test "without the watcher, a container survives a later dockerd, and reaches no closed port of Docker's containers" {
+	local network
 	dockerd_host a
 	docker a network create --subnet 10.7.1.0/24 shop
+	docker a network create --subnet 10.7.3.0/24 -o com.docker.network.bridge.name=br-mail mail
 	dockerd_stop a
 	# As after a boot.
 	on_host a nft flush ruleset
@@ -100,10 +102,12 @@ has_closed_ports() { [[ $(docker_findings) == *"note: the published ports of Doc
 	dockerd_start a
 	[[ $(on_host a iptables -S FORWARD) == '-P FORWARD DROP'* ]]
 	wait_for connects early "$(host_ip b)" 80
-	run_tracked closed shop
-	listen closed 80
-	wait_for connects a "$(docker_ip a closed shop)" 80
-	not connects early "$(docker_ip a closed shop)" 80
+	for network in shop mail; do
+		run_tracked "in-$network" "$network"
+		listen "in-$network" 80
+		wait_for connects a "$(docker_ip a "in-$network" "$network")" 80
+		not connects early "$(docker_ip a "in-$network" "$network")" 80
+	done
 
 	heddle a detach early
 	heddle a restore-host

@@ -626,13 +626,22 @@ docker_forward_20() {
 	[[ $(mark_rules) == "0 0" ]] || fail "rules: $(mark_rules)"
 }
 
-# with_stopped_docker: the plugins see a data root with one network, whose bridge is br-0123456789ab
+# with_stopped_docker: the plugins see a data root with the bridges br-0123456789ab and br-mail, and a network of heddle's driver
 with_stopped_docker() {
 	local files=$BATS_TEST_TMPDIR/lib/docker/network/files
 	mkdir -p "$files"
-	echo '{"addrSpace":"","id":"0123456789abcdef","name":"shop"}' >"$files/local-kv.db"
+	printf '{"addrSpace":"","generic":{"com.docker.network.generic":{%s}},"id":"%s","networkType":"%s"}' \
+		'' 0123456789abcdef bridge \
+		'"com.docker.network.bridge.name":"br-mail"' 1123456789abcdef bridge \
+		'"com.docker.network.bridge.name":"br-ours"' 2123456789abcdef heddle >"$files/local-kv.db"
 	PLUGIN_IN=(unshare --mount --propagation private sh -ec 'mount --bind "$0" /var/lib; exec "$@"' "$BATS_TEST_TMPDIR/lib")
 	in_ns host sysctl -qw net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0
+}
+
+# rename_foreign_bridge OLD NEW
+rename_foreign_bridge() {
+	in_ns host sh -ec "ip link set $1 down; ip link set $1 name $2 up"
+	wait_for reaches foreign 172.17.0.1
 }
 
 @test "FORWARD: a later dockerd cuts no container off, and its own containers' ports stay closed" {
@@ -648,14 +657,14 @@ with_stopped_docker() {
 	foreign_add
 	in_ns host iptables -P FORWARD DROP
 	in_ns host ip6tables -P FORWARD DROP
-	in_ns host iptables -I FORWARD -i docker0 -j ACCEPT
-	in_ns host iptables -I FORWARD -i br-0123456789ab -j ACCEPT
+	in_ns host iptables -I FORWARD -s 172.17.0.2 -j ACCEPT
 	assert_sees_outside c1
 	cannot_reach c1 172.17.0.2
-	in_ns host sh -ec 'ip link set docker0 down; ip link set docker0 name br-0123456789ab up'
-	wait_for reaches foreign 172.17.0.1
+	rename_foreign_bridge docker0 br-0123456789ab
 	cannot_reach c1 172.17.0.2
-	in_ns host iptables -P FORWARD ACCEPT
+	rename_foreign_bridge br-0123456789ab br-mail
+	cannot_reach c1 172.17.0.2
+	rename_foreign_bridge br-mail br-ours
 	reaches c1 172.17.0.2
 }
 

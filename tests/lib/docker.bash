@@ -11,6 +11,9 @@ DOCKER_BIN=/usr/bin/docker
 if [[ -e $DOCKER_DIR/complete ]]; then
 	DOCKER_BIN=$DOCKER_DIR/usr/bin/docker
 	PATH=$DOCKER_DIR/usr/sbin:$DOCKER_DIR/usr/bin:$PATH
+elif [[ ${HEDDLE_APART:-} ]]; then
+	# tests/lib/bin/apart has hidden it.
+	umount /usr/bin/dockerd /usr/sbin/dockerd 2>/dev/null || :
 fi
 
 need_dockerd() {

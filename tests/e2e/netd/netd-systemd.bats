@@ -308,7 +308,7 @@ netd_is_called() { (($(on_host a ss -Hxl | awk '/heddle.netd.sock/ { print $3 }'
 	driver_answers /run/docker/plugins/weave.sock
 	# dockerd needs its driver until it has stopped its containers.
 	[[ $(on_machine a systemctl show --value -p Before heddle-docker.service) == *docker.service* ]]
-	[[ $(status_of heddle-docker-sync) == active || (! -x /usr/sbin/dockerd && ! -x /usr/bin/dockerd) ]]
+	[[ $(status_of heddle-docker-sync) == active || (! -e /usr/sbin/dockerd && ! -e /usr/bin/dockerd) ]]
 }
 
 @test "the unit names of earlier releases are aliases, the package stops the units that had them, and netd counts the driver's calls" {

@@ -70,7 +70,7 @@ days_image() {
 	mkdir -p "$DISK"/kept/{var/{lib,log},etc/cni,etc/systemd/system}
 	install_into "$DISK/image" || return
 	mkdir -p "$etc/containers/containers.conf.d"
-	if [[ -x /usr/sbin/dockerd || -x /usr/bin/dockerd ]]; then
+	if [[ -e /usr/sbin/dockerd || -e /usr/bin/dockerd ]]; then
 		machine_configure_docker "$DISK"
 	else
 		machine_install_docker "$DISK"

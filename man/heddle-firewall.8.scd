@@ -316,9 +316,11 @@ in place. If the rule is deleted, containers are cut off until the next ADD.
 
 A dockerd that starts later sets the policy DROP if forwarding has heddle's value 2. While it has that value, and _/usr/bin/dockerd_,
 _/usr/sbin/dockerd_ or _/var/lib/docker_ exists, ADD therefore adds the rule to FORWARD in advance. If that fails, ADD only warns.
-*Containers then bypass rules that you append to FORWARD*, until the next ADD or repair, which the watcher runs at once. Rules that you insert always apply.
-*heddle restore-host* deletes the rule, and leaves the empty chain. Like any rule in FORWARD, it turns off _fastpath_ true on all networks.
-A network with that value therefore does not add the rule in advance, and a later dockerd can cut it off.
+*Containers then bypass rules that you append to FORWARD*, until the next ADD or repair; the watcher repairs that at once. Rules that you
+insert always apply. *heddle restore-host* deletes the rule, and leaves the empty chain.
+
+Like any rule in FORWARD, this one turns off _fastpath_ true on all networks. A network with that value therefore does not add it in advance,
+and a later dockerd can cut that network off. To keep the fast path on a host that no longer uses Docker, remove those three paths and the rule.
 
 Docker 27 and earlier protect unpublished ports only by the policy, so heddle does not mark packets to Docker's bridges. Before dockerd starts,
 ADD reads their names from its database. A Docker network that you create later is open to heddle's containers until the next ADD or repair.

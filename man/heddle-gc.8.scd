@@ -124,9 +124,10 @@ The timer runs *heddle gc --own* once the host has been up for 15 minutes, and t
 You and the engines can attach and detach containers while *gc* runs. Before it removes anything, *gc* takes the same per-container lock as
 heddle's plugins and checks the container again, so a container that has restarted in the meantime is kept.
 
-An ADD has to wait while *gc* cleans up the container being added. All ADDs have to wait while *gc* runs CNI GC, or removes bridges and
-saved rules. After waiting 30 seconds, the ADD fails with CNI error 11 (try again later). *gc* starts the steps that block ADDs only when no
-ADD is running. While *gc* waits for that moment, new ADDs can still start. If ADDs keep running for 30 seconds, *gc* exits with status 1.
+An ADD has to wait while *gc* cleans up the container being added. All ADDs have to wait while *gc* runs CNI GC, or removes bridges, saved
+rules and a network's files. After waiting 30 seconds, the ADD fails with CNI error 11 (try again later). *gc* starts the steps that block
+ADDs only when no ADD is running. While *gc* waits for that moment, new ADDs can still start. If ADDs keep running for 30 seconds, *gc*
+exits with status 1.
 
 Third-party plugins do not take heddle's locks. If such a plugin creates a network's interfaces, do not run *gc* while an engine is
 restarting a crashed container on that network.

@@ -286,7 +286,8 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	The parent interface on the host. Default: the interface that has the default route when a container is attached.
 
 	A name such as *eth0.50* means VLAN 50 on eth0. If that interface is missing, for example after a reboot, heddle creates it for the
-	first container. heddle deletes the VLAN interface when the last network that uses it is removed.
+	first container. heddle deletes the VLAN interface when the last network that uses it is removed,
+	unless that is a cluster network.
 
 *macvlan_mode*, *mode* (macvlan; *bridge*, *private*, *vepa* or *passthru*, default bridge)
 	The macvlan mode. See *heddle-macvlan*(8).

@@ -247,7 +247,8 @@ The watcher removes a network's bridge, rules, recorded lookups and empty lease 
   waits until netd runs, the network's last container has left, and its bridge has no ports.
 
 Nothing is removed if another network has the same name by then. A bridge stays if heddle did not create it on this host, or if another
-config names it. A lease always stays. If a network's file is absent for any other reason, its leftovers wait for *heddle-gc*(8).
+config names it. A lease and a macvlan network's parent always stay. If a network's file is absent for any other reason, its leftovers wait
+for *heddle-gc*(8). So do those of Podman's network, if containers are being attached on this host for more than a second.
 
 ## The transit filter
 

@@ -580,7 +580,7 @@ int gc_removed_cluster_networks(const struct host_conf *host_conf, struct err *e
 		    cache_has_network_entries(host_conf, net.name, NULL) != 0 ||
 		    !cluster_network_is_gone(host_conf, &net))
 			continue;
-		result = leftovers_release(&s, &net, &why);
+		result = leftovers_release(host_conf, &net, &why);
 		if (result > 0) {
 			hook_users_remove_network(host_conf, net.name);
 			applied_config_remove(host_conf, net.name);
@@ -599,24 +599,22 @@ static int remove_network_files(const struct host_conf *host_conf, const struct 
 	AUTO(gc_resume_cni_adds) struct add_pause pause = ADD_PAUSE_NONE;
 	AUTO(attach_record_keys_clear) struct attach_record_keys adds = { 0 };
 	AUTO_FREE char *index = xasprintf("%s/%s/" LEASE_INDEX_NAME, data_dir, name);
+	AUTO_FREE char *lookups = xasprintf("%s/%s", lookup_log_dir(), name);
+	const bool has_index = access(index, F_OK) == 0; /* only heddle's host-local writes one */
 	int r;
 
-	if (network_check_name(name, NULL) < 0 || store_network_by_name(s, name) ||
-	    store_may_have_unreadable(s, name))
-		return 0;
-	attach_record_list(name, &adds);
-	if (adds.count > 0 || cache_has_network_entries(host_conf, name, NULL) != 0)
-		return 0;
-	leftovers_remove_lookups(name);
-	/* Only heddle's host-local writes an index. */
-	if (access(index, F_OK) < 0)
+	if ((!has_index && access(lookups, F_OK) < 0) || network_check_name(name, NULL) < 0 ||
+	    store_network_by_name(s, name) || store_may_have_unreadable(s, name) ||
+	    cache_has_network_entries(host_conf, name, NULL) != 0)
 		return 0;
 	/* A runtime with another config directory may still use the network. */
 	r = gc_pause_cni_adds(host_conf, &pause, e);
-	if (r < 0)
+	attach_record_list(name, &adds);
+	if (r < 0 || adds.count > 0)
 		return r;
+	leftovers_remove_lookups(name);
 
-	return leftovers_remove_lease_dir(data_dir, name, e);
+	return has_index ? leftovers_remove_lease_dir(data_dir, name, e) : 0;
 }
 
 int gc_files_of_absent_networks(const struct host_conf *host_conf, const struct store *s,

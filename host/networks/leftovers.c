@@ -12,7 +12,9 @@
 #include "ipam/lease.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
+#include "lib/base/lock.h"
 #include "lib/cni/attach-record.h"
+#include "lib/cni/cni.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/host-access/device.h"
 #include "lib/interface/vlan-parent.h"
@@ -22,6 +24,8 @@
 #include "lib/names/address-record.h"
 #include "lib/names/lookup-log.h"
 #include "lib/network/conflist.h"
+
+#define ADDS_WAIT_MS 1000 /* short, as commands wait for store_lock() meanwhile */
 
 void leftovers_remove_lookups(const char *network)
 {
@@ -120,48 +124,55 @@ int leftovers_remove(const struct store *s, const struct network *net, struct er
 
 static bool has_network_on_link(const struct network *list, size_t n, const char *ifname)
 {
-	for (size_t i = 0; ifname && i < n; i++)
+	for (size_t i = 0; i < n; i++)
 		if (strcmp(list[i].bridge_or_parent ?: "", ifname) == 0)
 			return true;
 
 	return false;
 }
 
-int leftovers_release(const struct store *s, const struct network *net, struct err *e)
+int leftovers_release(const struct host_conf *host_conf, const struct network *net, struct err *e)
 {
 	AUTO(attach_record_keys_clear) struct attach_record_keys adds = { 0 };
+	AUTO(store_clear) struct store s = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
-	const char *ifname = net->bridge_or_parent;
+	/* A macvlan's parent stays: it may carry others' containers, which this host does not list. */
+	const char *ifname = network_is_bridge(net) ? net->bridge_or_parent : NULL;
 	struct network own = *net; /* @net without what belongs to others */
 	struct link link;
 	size_t n_ports = 0;
 	AUTO_FD int lock = -1;
 	int r = store_lock_network(net, &lock, e);
+	/* CNI runtimes take only this lock.  netd and Podman take none, so the store is read last. */
+	AUTO_FD int adds_lock = lock_acquire(CNI_GC_LOCK, ADDS_WAIT_MS);
 
 	if (r == 0)
-		r = nl_open(NETLINK_ROUTE, &nl, e);
-	if (r == 0 && ifname && network_is_bridge(net) && !net->has_preexisting_bridge)
+		r = store_load_skip_bridge_subnet(host_conf, &s, e);
+	if (r < 0 || store_network_by_name(&s, net->name))
+		return r;
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r == 0 && ifname && !net->has_preexisting_bridge)
 		r = link_find(nl, ifname, &link, e);
 	if (r > 0) {
 		own.has_preexisting_bridge =
 			!bridge_origin_is_heddle(&(struct bridge_evidence){ .link = &link });
 		r = bridge_count_ports(nl, link.index, &n_ports, e);
 	}
-	if (has_network_on_link(s->networks, s->n_networks, ifname) ||
-	    has_network_on_link(s->netavark_networks, s->n_netavark_networks, ifname))
+	if (!ifname || has_network_on_link(s.networks, s.n_networks, ifname) ||
+	    has_network_on_link(s.netavark_networks, s.n_netavark_networks, ifname))
 		own.bridge_or_parent = NULL;
 	/* The routing rules of a subnet belong to the network that has it now. */
-	if (network_check_overlap(net, s, NULL) < 0)
+	if (network_check_overlap(net, &s, NULL) < 0)
 		own.n_subnets = 0;
 	attach_record_list(net->name, &adds);
 	if (n_ports > 0 &&
 	    (adds.count > 0 || (own.bridge_or_parent && !own.has_preexisting_bridge)))
 		return err_msg(e, EBUSY, "the bridge %s has ports", ifname);
-	if (r < 0 || adds.count > 0 || store_may_have_unreadable(s, NULL) ||
-	    store_may_have_unreadable(s, net->name))
+	if (r < 0 || adds.count > 0 || adds_lock == -ETIMEDOUT ||
+	    store_may_have_unreadable(&s, NULL) || store_may_have_unreadable(&s, net->name))
 		return r < 0 ? r : 0;
 	leftovers_remove_lookups(net->name);
-	r = leftovers_remove(s, &own, e);
+	r = leftovers_remove(&s, &own, e);
 
 	return r < 0 ? r : 1;
 }

@@ -15,12 +15,12 @@ int leftovers_remove_lease_dir(const char *data_dir, const char *network, struct
 int leftovers_remove(const struct store *s, const struct network *net, struct err *e);
 
 /*
- * All of these, under the lock of a network that is not in @s; call it under store_lock().  A bridge
- * stays if heddle did not create it on this host, or if a config names it.
+ * All of these for a removed network, under its lock and with ADDs paused; call it under store_lock().
+ * A macvlan's parent stays.  So does a bridge that heddle did not create here, or that a config names.
  *
- * Return: 1; without a change, 0 if it has an attachment or a file of @s is unreadable, or -EBUSY if
- * its bridge has ports or a container is being attached; another negative errno.
+ * Return: 1; without a change, 0 if it has an attachment or a namesake, a config is unreadable or ADDs
+ * keep running, or -EBUSY if its bridge has ports or its lock is held; another negative errno.
  */
-int leftovers_release(const struct store *s, const struct network *net, struct err *e);
+int leftovers_release(const struct host_conf *host_conf, const struct network *net, struct err *e);
 
 #endif

@@ -211,7 +211,7 @@ static void update_podman_network_backup(const struct host_conf *host_conf,
 }
 
 struct removed_network {
-	const struct store *store;
+	const struct host_conf *host_conf;
 	const struct network *net;
 };
 
@@ -220,18 +220,19 @@ static int release_unless_busy(const void *data)
 {
 	const struct removed_network *removed = data;
 
-	return leftovers_release(removed->store, removed->net, NULL) == -EBUSY;
+	return leftovers_release(removed->host_conf, removed->net, NULL) == -EBUSY;
 }
 
 /* Removes the leftovers of an unused network. Return: 0; -EBUSY or -EAGAIN with the reason. */
 static int release_unreferenced_network(struct references *refs, const struct network *net,
 					struct err *e)
 {
+	const struct removed_network removed = { refs->host_conf, net };
 	int r = references_check_network_unused(refs, net, CREATOR_PODMAN, e);
 
 	if (r < 0)
 		return r;
-	if (run_in_child(release_unless_busy, &(struct removed_network){ refs->store, net }) != 0)
+	if (run_in_child(release_unless_busy, &removed) != 0)
 		return err_msg(e, EBUSY, "containers are attached to it");
 
 	return 0;

@@ -83,6 +83,20 @@ remove_and_wait() {
 	on_host b grep elsewhere $LEASES/leased/10.1.2.3
 }
 
+@test "a VLAN parent stays, because another engine's containers on it cannot be seen" {
+	cluster_start a b
+	repair_watch b
+	# heddle knows its VLAN interfaces by the alias, so this needs no 8021q.
+	on_host b sh -ec 'ip link add trunk0 up type veth peer name trunk1; ip link set trunk0 alias "heddle made this interface for networks"'
+	container_new b guest
+	on_host b ip link add link trunk0 name lan0 netns guest type macvlan
+	heddle a network create --scope global -d macvlan -o parent=trunk0 --subnet 10.98.0.0/24 lan
+	join_and_leave b lan
+	heddle a network rm lan
+	wait_for is_released b lan
+	in_container b guest ip link show dev lan0
+}
+
 @test "nothing is removed while another network has the name" {
 	cluster_start a b
 	repair_watch b
@@ -134,13 +148,17 @@ remove_and_wait() {
 	has_list a web
 }
 
-@test "a network that Podman removes keeps everything while a container is attached, and else a bridge that another config names" {
+start_podman_host() {
 	need_podman5
 	PATH=$PODMAN5_PATH:$PATH
 	host_start a
 	podman5_host a
 	podman5_install_driver a
 	repair_watch a
+}
+
+@test "a network that Podman removes keeps everything while a container is attached, and else a bridge that another config names" {
+	start_podman_host
 	for network in busy shared; do
 		podman5 a network create -d heddle -o com.docker.network.bridge.name=$network -o allow-egress=git.example $network
 		wait_for watcher_has_podman_copy a $network
@@ -154,6 +172,33 @@ remove_and_wait() {
 	is_whole a busy
 	wait_for is_released a shared
 	has_link a shared
+}
+
+@test "a removed network's files wait for gc while a runtime's ADD has no record yet" {
+	start_podman_host
+	podman5 a network create -d heddle -o allow-egress=git.example web
+	wait_for watcher_has_podman_copy a web
+	join_and_leave a web
+	cat >"$BATS_TEST_TMPDIR/slow" <<-END
+		#!/bin/bash
+		[[ \$CNI_COMMAND == ADD ]] || exit 0
+		touch "$BATS_TEST_TMPDIR/stopped"
+		for ((i = 0; i < 1200; i++)); do [[ -e $BATS_TEST_TMPDIR/resume ]] && break; sleep 0.1; done
+		exit 1
+	END
+	chmod +x "$BATS_TEST_TMPDIR/slow"
+	container_new a c1
+	on_host a env CNI_COMMAND=ADD CNI_CONTAINERID=c1 CNI_IFNAME=eth0 CNI_NETNS=/run/netns/c1 CNI_PATH="$BATS_TEST_TMPDIR" \
+		"$PLUGINS/ptp" <<<'{"cniVersion": "1.0.0", "name": "web", "type": "ptp", "ipam": {"type": "slow"}}' 3>&- 4>&- &
+	add=$!
+	wait_for test -e "$BATS_TEST_TMPDIR/stopped"
+	podman5 a network rm web
+	wait_for not watcher_has_podman_copy a web
+	touch "$BATS_TEST_TMPDIR/resume"
+	wait $add || :
+	has_files a web
+	heddle a gc
+	wait_for is_released a web
 }
 
 @test "gc keeps the files of a network that exists or is unreadable, and an empty lease directory that heddle has not used" {

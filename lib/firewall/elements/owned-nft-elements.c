@@ -270,24 +270,35 @@ static int resolve_all_nft_key_owners(struct nl *nl, struct owned_elements *owne
 	return r < 0 ? r : 0;
 }
 
-/*
- * Add the missing elements of one part to @b.  The items of @parts are the list twice over: first
- * without its port mappings, then these alone.  So no port opens before its conditions and its
- * container's other elements exist.  Return: whether the part flushes the cache of connections.
- */
+/* The item (nft.h) of the element @i: those without a port come first, then each port as a whole. */
+static size_t get_item_of_element(const struct owned_elements *owned, size_t i)
+{
+	const enum nft_type *types = owned->list[i].set->key;
+	const uint8_t *field = owned->list[i].key.bytes;
+
+	for (int k = 0; k < NFT_FIELDS; k++) {
+		if (types[k] == NFT_TYPE_PORT)
+			return owned->count + (size_t)(field[0] << 8 | field[1]);
+		field += (nft_field_size(types[k]) + 3) & ~3u; /* padded to a register */
+	}
+
+	return i;
+}
+
+/* Add the missing elements of one part to @b.  Return: whether it flushes the cache of connections. */
 static bool put_missing_elements(struct nft_batch *b, const struct owned_elements *owned,
 				 const struct owner *owner, const struct nft_parts *parts)
 {
 	bool flush = false;
 
-	for (size_t i = parts->begin; i < parts->end; i++) {
-		const struct owned_element *element = &owned->list[i % owned->count];
-		const struct owner *attachment = element->owner ?: owner;
-		const struct owner *tag_owner = element->shared_owner ?: attachment;
+	for (size_t i = 0; i < owned->count; i++) {
+		const struct owned_element *element = &owned->list[i];
+		const struct owner *tag_owner = element->shared_owner ?: element->owner ?: owner;
+		const size_t item = get_item_of_element(owned, i);
 		char counted_tag[OWNER_TAG_SIZE];
 
-		if (element->ownership == OWNERSHIP_OURS ||
-		    is_port_map(element->set) != (i >= owned->count))
+		if (element->ownership == OWNERSHIP_OURS || item < parts->begin ||
+		    item >= parts->end)
 			continue;
 		owner_tag_with_count(tag_owner, element->n_dependent_elements, counted_tag);
 		nft_add_elem(b, element->set, &element->key,
@@ -308,10 +319,9 @@ static void undo_added_parts(struct nl *nl, const struct owned_elements *owned,
 {
 	AUTO(owned_elements_clear) struct owned_elements added = { 0 };
 
-	for (size_t i = 0; i < owned->count; i++)
-		if (owned->list[i].ownership != OWNERSHIP_OURS)
-			owned_elements_append_value(&added, owned->list[i].set, &owned->list[i].key,
-						    NULL);
+	for (const struct owned_element *el = owned->list; el < owned->list + owned->count; el++)
+		if (el->ownership != OWNERSHIP_OURS)
+			owned_elements_append_value(&added, el->set, &el->key, NULL);
 	(void)owned_elements_release(nl, &added, element_filter_by_owner(owner), NULL);
 }
 
@@ -323,7 +333,7 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 				      struct owned_elements *owned, const struct owner *owner,
 				      bool skip_lookup, struct err *e)
 {
-	struct nft_parts parts = { .count = 2 * owned->count };
+	struct nft_parts parts = { .count = owned->count + UINT16_MAX + 1 };
 	struct ruleset_state view;
 	bool flush = false;
 	struct nft_batch b;
@@ -350,15 +360,13 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 		flush |= put_missing_elements(&b, owned, owner, &parts);
 		r = nft_commit_part(&b, &parts, e);
 	} while (r > 0 && !skip_lookup);
-	/* No part may be added before a lookup has ruled out a conflict in the others. */
-	if (r > 0)
-		return -ERESTART;
 	if (r < 0 && parts.begin > 0)
 		undo_added_parts(nl, owned, owner);
 	if (r == 0 && flush)
 		return fastpath_flush_flowtable(nl, e);
 
-	return r == -EEXIST ? -ERESTART : r;
+	/* No part may be added before a lookup has ruled out a conflict in the others. */
+	return r > 0 || r == -EEXIST ? -ERESTART : r;
 }
 
 static int add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,

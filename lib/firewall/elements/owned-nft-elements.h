@@ -91,7 +91,7 @@ struct element_filter element_filter_garbage(const struct gc *gc);
  * @owned: keys of that one table; those that their owner has already are kept, and get OWNERSHIP_OURS
  * @owner: the new owner of each element that names no other
  *
- * A list that does not fit the socket is added in parts (nft.h), with its port mappings last.
+ * A list that does not fit the socket is added in parts (nft.h), each with whole ports.
  *
  * Return: 0; -EEXIST if one key has another owner, and nothing was added; -EAGAIN with CNI_E_AGAIN;
  * -EOPNOTSUPP without nftables; or another errno.

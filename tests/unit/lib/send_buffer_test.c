@@ -197,6 +197,9 @@ static int acquire_ports(struct nl *nl, int n)
 		owned_elements_append(&owned, &ruleset_port_conditions4, IPPROTO_TCP, port,
 				      "conditions");
 	}
+	owned.shared_owner_for_appends = &owner;
+	for (int port = 1; port <= n; port++)
+		owned_elements_append(&owned, &ruleset_pod_port4, IPPROTO_TCP, port);
 
 	return owned_elements_acquire(nl, &ruleset_publish, &owned, &owner, &lab_err);
 }
@@ -210,29 +213,46 @@ static void ports_that_fit_take_one_transaction(void **state)
 	assert_int_equal(n_transactions, 1);
 }
 
-static void assert_conditions_come_first(void)
+static long count_pod_ports(void)
 {
-	assert_true(count_ports() == 0 || count_conditions() == N_PORTS);
+	return lab_number("nft list set inet heddle pod4 | grep -o 'tcp [.]' | wc -l");
 }
 
-static void no_port_opens_before_its_conditions(void **state)
+static void assert_ports_are_whole(void)
+{
+	const long n_ports = count_ports();
+
+	assert_int_equal(count_conditions(), n_ports);
+	assert_int_equal(count_pod_ports(), n_ports);
+}
+
+static void a_port_is_added_with_all_its_elements(void **state)
 {
 	struct nl *nl = prepare_table(state);
 
-	after_transaction = assert_conditions_come_first;
+	after_transaction = assert_ports_are_whole;
 	assert_done(acquire_ports(nl, N_PORTS));
 	assert_true(n_transactions > 1);
 	assert_int_equal(count_ports(), N_PORTS);
 }
 
+/* As another pod's ADD does, which keeps a shared element that exists. */
 static void take_last_port(void)
 {
-	char command[128];
+	char command[256];
 
 	snprintf(command, sizeof(command),
-		 "nft add element inet heddle port4 '{ tcp . %d : 10.1.0.9 . 80 }' 2>&1", N_PORTS);
+		 "nft 'add element inet heddle port4 { tcp . %d : 10.1.0.9 . 80 };"
+		 "add element inet heddle pod4 { tcp . %d }' 2>&1",
+		 N_PORTS, N_PORTS);
 	lab_expect(command, "");
 	after_transaction = NULL;
+}
+
+static void take_last_port_once_more_are_open(void)
+{
+	if (count_ports() > 3)
+		take_last_port();
 }
 
 static void a_conflict_in_the_last_part_adds_nothing(void **state)
@@ -249,10 +269,11 @@ static void a_conflict_between_two_parts_leaves_what_was_there(void **state)
 	struct nl *nl = prepare_table(state);
 
 	assert_done(acquire_ports(nl, 3));
-	after_transaction = take_last_port;
+	after_transaction = take_last_port_once_more_are_open;
 	assert_int_equal(acquire_ports(nl, N_PORTS), -EEXIST);
 	assert_int_equal(count_ports(), 3);
 	assert_int_equal(count_conditions(), 3);
+	assert_int_equal(count_pod_ports(), 3 + 1);
 	assert_int_equal(lab_number("nft list map inet heddle port4 | grep -c 10.1.0.9"), 1);
 }
 
@@ -268,7 +289,7 @@ int main(void)
 		IN_LAB(parts_follow_their_own_generations),
 		IN_LAB(another_change_between_two_parts_ends_them),
 		IN_LAB(ports_that_fit_take_one_transaction),
-		IN_LAB(no_port_opens_before_its_conditions),
+		IN_LAB(a_port_is_added_with_all_its_elements),
 		IN_LAB(a_conflict_in_the_last_part_adds_nothing),
 		IN_LAB(a_conflict_between_two_parts_leaves_what_was_there),
 	};

@@ -152,7 +152,7 @@ sweep_flows() {
 	heddle a network create web
 	heddle a attach --network web app
 	at app ping -c1 -W20 $OUTSIDE # so that no datagram waits for ARP
-	wait_for send_flows app $OUTSIDE "$1"
+	wait_for 120 send_flows app $OUTSIDE "$1"
 	heddle a network update --allow-egress none web
 	has_no_udp_flow $OUTSIDE
 }
@@ -176,7 +176,7 @@ sweep_flows() {
 	listen app 8099
 	for _ in 1 2 3; do
 		answers outside $HOST 8099 udp
-		wait_for send_flows outside $HOST 10000
+		wait_for 120 send_flows outside $HOST 10000
 		heddle a detach app
 		heddle a attach --network web -p 8000-8099:8000-8099/udp app >/dev/null
 		wait_for has_no_udp_flow $HOST

@@ -205,7 +205,8 @@ Global options go before the command.
   fails.
 - Interface names are limited to 15 characters.
 - In a user namespace, such as an unprivileged system container, an nftables transaction is limited to twice _net.core.wmem_max_. A
-  network's allow-lists change in one transaction, and the longest do not fit Debian's default. The error gives the value to set.
+  network's allow-lists change in one transaction, and Debian's default holds about 200 entries in all. The error gives the
+  value to set.
 
 Other limits are on the manual page of the command, plugin or file that they apply to.
 

@@ -395,10 +395,10 @@ static int send_messages(struct nl *nl, const void *messages, size_t len, struct
 	if (n >= 0)
 		return 0;
 	r = err_sys(e, errno, "%s: send to the kernel", describe_queue(nl));
-	/* The kernel doubles the size that a socket asks for. */
+	/* The kernel doubles this, which leaves room for the same change in a new table. */
 	if (r == -EMSGSIZE)
 		return err_advise(e, r, "; ", "raise net.core.wmem_max to %zu on the host machine",
-				  (len + NL_MSG_SPACE) / 2);
+				  len);
 	return r;
 }
 

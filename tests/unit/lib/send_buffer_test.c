@@ -123,12 +123,12 @@ static void put_conditions(struct nft_batch *b, size_t begin, size_t end)
 				    "conditions");
 }
 
-static int add_conditions_at_once(struct nl *nl)
+static int add_conditions_at_once(struct nl *nl, size_t n)
 {
 	struct nft_batch b;
 
 	nft_begin_batch(&b, nl, 0);
-	put_conditions(&b, 0, N_PORTS);
+	put_conditions(&b, 0, n);
 
 	return nft_commit(&b, &lab_err);
 }
@@ -138,12 +138,13 @@ static void a_transaction_is_refused_whole_and_its_advice_works(void **state)
 	static const char advice[] = "raise net.core.wmem_max to ";
 	struct nl *nl = prepare_table(state);
 
-	assert_int_equal(add_conditions_at_once(nl), -EMSGSIZE);
+	assert_int_equal(add_conditions_at_once(nl, N_PORTS), -EMSGSIZE);
 	assert_int_equal(count_conditions(), 0);
 	assert_memory_equal(err_get_advice(&lab_err), advice, strlen(advice));
 	wmem_max = (int)strtol(err_get_advice(&lab_err) + strlen(advice), NULL, 10);
-	assert_done(add_conditions_at_once(nl));
-	assert_int_equal(count_conditions(), N_PORTS);
+	/* A later repair may need more. */
+	assert_done(add_conditions_at_once(nl, N_PORTS * 3 / 2));
+	assert_int_equal(count_conditions(), N_PORTS * 3 / 2);
 }
 
 static int add_conditions_in_parts(struct nl *nl)

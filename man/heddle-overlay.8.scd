@@ -71,6 +71,7 @@ The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD
 	Values that the runtime requests. The runtime may request one IP address per family. The address must be in one of the network's subnets and must
 	not be a gateway or an auxiliary address, but it may be outside _--ip-range_. If the address is in use, the error names the container that
 	has it, and that container's node. A container may have up to 15 aliases of at most 63 characters each, and about 380 in total.
+	*heddle attach* passes the container's name as one of them.
 
 *K8S_POD_NAME* in CNI_ARGS
 	The container's name. If the config has *dnsname*, containers on all hosts can resolve this name, the aliases and the short container ID.

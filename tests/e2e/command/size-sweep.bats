@@ -152,18 +152,23 @@ sweep_flows() {
 	heddle a network create web
 	heddle a attach --network web app
 	at app ping -c1 -W20 $OUTSIDE # so that no datagram waits for ARP
+	# Without rules the flows are not masqueraded, so the repair has to end them.
+	on_host a nft 'flush ruleset; table ip tracking { chain forward { type filter hook forward priority 0; ct state new; }; }'
+	wait_for 120 send_flows app $OUTSIDE "$1"
+	heddle a repair
+	has_no_udp_flow $OUTSIDE
 	wait_for 120 send_flows app $OUTSIDE "$1"
 	heddle a network update --allow-egress none web
 	has_no_udp_flow $OUTSIDE
 }
 
-@test "an update ends 10,000 flows" {
+@test "a repair and an update end 10,000 flows" {
 	start_hosts host_start
 	sweep_flows 10000
 }
 
 # bats test_tags=kernel
-@test "in a user namespace, an update ends more flows than one send can delete" {
+@test "in a user namespace, a repair and an update end more flows than one send can delete" {
 	start_hosts unprivileged_host_start
 	sweep_flows "$(per_wmem_max 36 $(($(</proc/sys/net/netfilter/nf_conntrack_max) * 7 / 8)))"
 }
@@ -230,6 +235,44 @@ sweep_lists() {
 		--allow-ingress "$(entries '10.97.%g.0/24:8080' 255)" web
 	answers app $OUTSIDE 7001
 	is_refused app $OUTSIDE 7000
+	heddle a detach app
+	assert_no_element_of_app
+}
+
+@test "the most ranges of an ACL and of host-local" {
+	start_hosts host_start
+	jq -n --arg outside $OUTSIDE '{ cniVersion: "1.0.0", name: "web", plugins: [
+		{ type: "bridge", bridge: "web0", isDefaultGateway: true, ipMasq: true, ipam: { type: "host-local",
+			ranges: [[range(1024) | "10.72.\(. / 8 | floor).\(. % 8 * 16 + 2)" | { subnet: "10.72.0.0/16", rangeStart: ., rangeEnd: . }]] } },
+		{ type: "firewall", egress: [range(1024) | { cidr: "\($outside)/32", protocol: "tcp", port: (7000 + 2 * .) }] }] }' |
+		on_host a install -D /dev/stdin /etc/cni/net.d/web.conflist
+	heddle a attach --network web app
+	listen outside 9045 9046
+	flush_and_repair
+	answers app $OUTSIDE 9046
+	is_refused app $OUTSIDE 9045
+	heddle a detach app
+	assert_no_element_of_app
+}
+
+# ---- overlays ---------------------------------------------------------------
+
+@test "the most aliases on an overlay, and the most ports of a service" {
+	cluster_start a
+	host_start outside
+	heddle a network create --driver overlay web
+	container_attach a app --network "web:$(entries alias=name%g 14)" # its name is the 15th
+	track_namespace app a app
+	# shellcheck disable=SC2046 # one word for each port
+	heddle a service create --network web $(seq -f '--publish=%g:80' 8001 8064) name14
+	listen app 80
+	wait_for connects outside $HOST 8064
+	on_host a nft flush ruleset
+	heddle a repair
+	heddle a check app
+	wait_for connects outside $HOST 8064
+	heddle a service update --publish-add 8065:81 --publish-rm 80 name14
+	wait_for not connects outside $HOST 8064
 	heddle a detach app
 	assert_no_element_of_app
 }

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* docker - the check "docker": the driver runs, and Docker's networks and heddle's match */
+/* docker - checks of Docker: heddle's driver and networks, Docker's firewall rules, docker_gwbridge and Swarm */
+#include <net/if.h>
+#include <netinet/in.h>
+#include <linux/netfilter.h>
+#include <linux/rtnetlink.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -17,12 +21,22 @@
 #include "host/networks/ownership.h"
 #include "cli/print/subcommand-args.h"
 #include "host/repair/docker-names.h"
+#include "host/why/docker-host-state.h"
 #include "host/why/incomplete-attachment.h"
+#include "host/why/read-file-run-command.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/base/helper-daemon.h"
+#include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 #include "lib/docker/engine-network.h"
+#include "lib/kernel/addr.h"
+#include "lib/kernel/host-settings.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/route.h"
+#include "lib/kernel/sysctl.h"
 
 static bool is_docker_driver_listening(void)
 {
@@ -158,6 +172,195 @@ int doctor_check_docker(struct doctor *d, struct err *)
 	check_docker_watcher(d);
 	for (size_t i = 0; i < d->store.n_networks; i++)
 		check_docker_created_networks(d, &d->store.networks[i], docker_networks);
+
+	return 0;
+}
+
+/* ---- docker_gwbridge ------------------------------------------------------------------------------- */
+
+/*
+ * dockerd reserves the ports of containers on heddle's networks there, unless ports=heddle is set.
+ * Return: 1 if it has containers, even with their interfaces down; 0; or a negative errno.
+ */
+static int find_active_gwbridge(struct doctor *d, struct link *ret, struct err *e)
+{
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	int r = link_find(d->route_nl, DOCKER_GWBRIDGE, ret, e);
+
+	if (r <= 0)
+		return r;
+	r = link_list_all(d->route_nl, &links, e);
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < links.count; i++)
+		if (links.list[i].master == ret->index)
+			return 1;
+
+	return 0;
+}
+
+/* Whether docker0 or one of the bridges br-… has a port. */
+static bool has_container_on_docker_bridge(struct doctor *d)
+{
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	char name[IFNAMSIZ];
+
+	(void)link_list_all(d->route_nl, &links, NULL);
+	for (const struct link *l = links.list; l < links.list + links.count; l++)
+		if (strcmp(l->kind, "veth") == 0 && !is_heddle_ifname(l->name) && l->master &&
+		    if_indextoname((unsigned int)l->master, name) &&
+		    (strcmp(name, DOCKER_DEFAULT_BRIDGE) == 0 || engine_bridge_is_hashed(name)))
+			return true;
+
+	return false;
+}
+
+/* What the iptables backend needed, and the nftables backend does not use.  @tool: iptables or ip6tables */
+static void check_iptables_leftovers(struct doctor *d, const char *tool)
+{
+	AUTO_FREE char *rules = why_run_command((const char *const[]){ tool, "-w", "-S", NULL });
+	bool drops = false, accepts = false, has_user_rules = false, jumps = false;
+	char *rest = rules;
+
+	for (const char *line; (line = strsep(&rest, "\n"));) {
+		drops |= strcmp(line, "-P FORWARD DROP") == 0;
+		/* The administrator may have accepted Docker's bridges. */
+		accepts |= strstr(line, "-j ACCEPT") && !strstr(line, "-m mark") &&
+			   strncmp(line, "-A INPUT ", 9) != 0 &&
+			   strncmp(line, "-A OUTPUT ", 10) != 0;
+		has_user_rules |= strncmp(line, "-A DOCKER-USER ", 15) == 0 &&
+				  strcmp(line + 15, "-j RETURN") != 0;
+		jumps |= strstr(line, "-j DOCKER-USER") != NULL;
+	}
+	if (drops && !accepts && has_container_on_docker_bridge(d))
+		doctor_report(d, CAUSE_DOCKER_POLICY_LEFT, tool);
+	if (has_user_rules && !jumps)
+		doctor_report(d, CAUSE_DOCKER_USER_UNUSED, tool);
+}
+
+/* Docker masquerades for docker_gwbridge, and writes its rules only at startup. */
+int doctor_check_docker_rules(struct doctor *d, struct err *e)
+{
+	struct link bridge;
+	const int r = find_active_gwbridge(d, &bridge, e);
+
+	if (r > 0 && docker_rules_are_flushed())
+		doctor_report(d, CAUSE_DOCKER_FLUSHED);
+	if (docker_has_nftables_backend(NFPROTO_IPV4))
+		check_iptables_leftovers(d, "iptables");
+	if (docker_has_nftables_backend(NFPROTO_IPV6) &&
+	    sysctl_equals("1", "net/ipv6/conf/all/forwarding"))
+		check_iptables_leftovers(d, "ip6tables");
+
+	return r < 0 ? r : 0;
+}
+
+/*
+ * Whether a container of Docker on that network has its default route there
+ * (drivers/docker/endpoint.c).
+ */
+static bool network_routes_via_gwbridge(const struct network *net)
+{
+	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
+
+	docker_endpoint_list_load(&all);
+	for (size_t i = 0; i < all.count; i++)
+		if (docker_endpoint_uses_gwbridge(all.items[i], net->internal) &&
+		    strcmp(all.items[i]->network, net->name) == 0)
+			return true;
+
+	return false;
+}
+
+/*
+ * dockerd makes the bridge without IPv6.  `heddle install --engine docker --ipv6` makes it with
+ * IPv6, and `docker network prune` removes it while it has no container.
+ */
+int doctor_check_docker_ipv6(struct doctor *d, struct err *e)
+{
+	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	bool bridge_has_ipv6 = false, host_has_ipv6 = false;
+	struct link bridge;
+	int r = find_active_gwbridge(d, &bridge, e);
+
+	if (r <= 0)
+		return r;
+	r = addr_list_all(d->route_nl, bridge.index, &addrs, e);
+	if (r < 0)
+		return r;
+	r = route_list_all(d->route_nl, AF_INET6, &routes, e);
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < addrs.count; i++)
+		bridge_has_ipv6 |= addrs.list[i].net.addr.family == AF_INET6 &&
+				   addrs.list[i].scope == RT_SCOPE_UNIVERSE;
+	for (size_t i = 0; i < routes.count; i++)
+		host_has_ipv6 |= routes.list[i].dst.len == 0;
+	for (size_t i = 0; !bridge_has_ipv6 && host_has_ipv6 && i < d->store.n_networks; i++)
+		if (d->store.networks[i].ipv6 && network_routes_via_gwbridge(&d->store.networks[i]))
+			doctor_report(d, CAUSE_DOCKER_IPV6, d->store.networks[i].name);
+
+	return 0;
+}
+
+/* ---- services of Docker's swarm ---------------------------------------------------------------------- */
+
+/* Whether dockerd's list @entries has a network that heddle has registered as @name. */
+static bool has_mirror(const struct engine_network_list *entries, const char *name)
+{
+	engine_network_foreach(entries, entry)
+		if (strcmp(entry->name, name) == 0 && entry->has_mirror_label)
+			return true;
+
+	return false;
+}
+
+/* A manager knows all networks of its swarm. */
+static void check_swarm_plugin_unneeded(struct doctor *d, const struct engine_network_list *entries)
+{
+	const char *first = NULL;
+
+	engine_network_foreach(entries, entry)
+		if (entry->driver_kind == DRIVER_HEDDLE_SWARM &&
+		    (!first || strcmp(entry->name, first) < 0))
+			first = entry->name;
+	if (first)
+		doctor_report(d, CAUSE_SWARM_MISSING, first);
+}
+
+/*
+ * They need the plugin heddle:swarm, and in Docker a network heddle-NAME for each network of the
+ * cluster (host/networks/engine-sync.c).  A host whose Docker does not use heddle's networks for
+ * services has neither, and needs neither.
+ */
+int doctor_check_docker_swarm(struct doctor *d, struct err *)
+{
+	AUTO(engine_network_list_freep) struct engine_network_list *entries = NULL;
+	enum engine_plugin_state plugin = ENGINE_PLUGIN_MISSING;
+	bool has_overlay = false;
+
+	for (size_t i = 0; i < d->store.n_networks; i++)
+		has_overlay |= d->store.networks[i].scope == NETWORK_SWARM;
+	if (!has_overlay || !doctor_has_answer(d, ENGINE_DOCKER,
+					       engine_inspect_docker_plugin(SWARM_PLUGIN, &plugin)))
+		return 0;
+	if (plugin == ENGINE_PLUGIN_DISABLED) {
+		doctor_report(d, CAUSE_SWARM_DISABLED);
+		return 0;
+	}
+	entries = doctor_list_docker_networks(d);
+	if (plugin == ENGINE_PLUGIN_MISSING) {
+		check_swarm_plugin_unneeded(d, entries);
+		return 0;
+	}
+	for (size_t i = 0; entries && i < d->store.n_networks; i++) {
+		const struct network *net = &d->store.networks[i];
+		AUTO_FREE char *name = xasprintf(SWARM_CONFIG_PREFIX "%s", net->name);
+
+		if (net->scope == NETWORK_SWARM && !has_mirror(entries, name))
+			doctor_report(d, CAUSE_SWARM_NETWORK, net->name, name);
+	}
 
 	return 0;
 }

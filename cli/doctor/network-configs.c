@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* network-configs - checks of network configs, plugins, leftovers, leases and /etc/heddle/users */
+/* network-configs - checks of network configs, plugins, the pods' network, leftovers, leases and /etc/heddle/users */
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
@@ -35,6 +35,8 @@
 #include "lib/cni/config-dir.h"
 #include "lib/cni/exec.h"
 #include "lib/cni/kubernetes-node.h"
+#include "lib/cni/netd-client.h"
+#include "lib/cni/pod-registry.h"
 #include "lib/network/conflist.h"
 
 #define CONFIG_VERSION_MS 5000
@@ -141,6 +143,20 @@ int doctor_check_pod_network(struct doctor *d, struct err *e)
 	}
 
 	return r;
+}
+
+int doctor_check_network_policies(struct doctor *d, struct err *)
+{
+	AUTO(netd_closep) struct netd *agent = NULL;
+	int r;
+
+	if (policy_table_is_wanted(&d->store)) {
+		r = netd_connect(POLICY_SOCKET, &agent, NULL);
+		if (r < 0)
+			doctor_report(d, CAUSE_NO_AGENT, strerror(-r));
+	}
+
+	return 0;
 }
 
 /* CRI-O's garbage collection detaches containers that it does not know: those of heddle's commands. */

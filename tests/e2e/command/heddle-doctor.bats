@@ -3,7 +3,7 @@
 #
 # heddle doctor: provoke each finding, and check that its suggested fix clears it.
 #
-# covers: cli/doctor/{checks,doctor,findings,this-host,network-configs,kernel-features,third-party}.* host/why/{causes.*,probes-for-*}
+# covers: cli/doctor/{checks,doctor,findings,this-host,network-configs,kernel-features,port-conflicts}.* host/why/{causes.*,probes-for-*}
 # covers: host/inventory/lease-count.* host/networks/{conf-file,cri-default-network}.* lib/kernel/{missing-features,kernel-options}.*
 # covers: lib/base/err-reason.* tests/checks/fixes.* cli/doctor/crio-ports.c
 

@@ -5,7 +5,7 @@
 # long tests run in make test-full.
 #
 # covers: cli/print-docker-* drivers/docker/main.c drivers/docker-plugin/*
-# covers: drivers/docker/{driver,endpoint,ipam,network,stale-endpoints,watch-events}.* lib/docker/* cli/doctor/third-party.c
+# covers: drivers/docker/{driver,endpoint,ipam,network,stale-endpoints,watch-events}.* lib/docker/* cli/doctor/docker.c
 # covers: lib/firewall/coexist/docker-bridges.c
 
 load ../../lib/cluster

@@ -4,7 +4,7 @@
 # firewalld - the firewall plugin with a real firewalld, on a private D-Bus, in the host's namespace (see lib/firewall.bash for the
 # topology)
 #
-# covers: lib/firewall/coexist/firewalld{,-zones}.* libexec/heddle-firewalld.c cli/doctor/{third-party,firewalld-sources}.c init/firewalld/*
+# covers: lib/firewall/coexist/firewalld{,-zones}.* libexec/heddle-firewalld.c cli/doctor/firewalld.c init/firewalld/*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # why-docker-host - heddle why and doctor on dockerd's own rules and bridges
-# covers: host/why/{docker-host-state,blame-rule}.* cli/doctor/third-party.c lib/firewall/nft/table-names.*
+# covers: host/why/{docker-host-state,blame-rule}.* cli/doctor/docker.c lib/firewall/nft/table-names.*
 
 # shellcheck disable=SC2016,SC2154 # backquotes in messages; bats sets output
 

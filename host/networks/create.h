@@ -4,6 +4,7 @@
  *
  * Used by `heddle network create` and by the Docker and Podman drivers. Runs under the store lock,
  * so that concurrently created networks get different names and subnets.
+ * For a network's removal, see host/gc/network-remove.h, and leftovers.h for its local half.
  */
 #ifndef NETWORKS_CREATE_H
 #define NETWORKS_CREATE_H

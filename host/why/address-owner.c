@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* address-owner - find the attachment, container or network that has an address; see why.h */
+/* address-owner - see address-owner.h */
 #include "host/why/address-owner.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* address-owner - the attachment, container or network that has an address */
+/* address-owner - find the attachment, container or network that has an address */
 #ifndef WHY_ADDRESS_OWNER_H
 #define WHY_ADDRESS_OWNER_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * blame-rule - identify the firewall rule that dropped or translated the probe; see why.h
+ * blame-rule - see blame-rule.h
  *
  * A suggested fix accepts only this connection, and names its source. It never opens a whole chain, stops a firewall or
  * flushes rules.

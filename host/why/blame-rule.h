@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* blame-rule - a rule that drops or translates the probe, and a narrow fix; see why.h */
+/* blame-rule - identify the firewall rule that dropped or translated the probe; see why.h */
 #ifndef WHY_BLAME_RULE_H
 #define WHY_BLAME_RULE_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* client-interfaces - diagnose a client whose interfaces are down or missing; see why.h */
+/* client-interfaces - see client-interfaces.h */
 #include "host/why/client-interfaces.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* client-interfaces - the client's interfaces; see why.h */
+/* client-interfaces - diagnose a client whose interfaces are down or missing; see why.h */
 #ifndef WHY_CLIENT_INTERFACES_H
 #define WHY_CLIENT_INTERFACES_H
 

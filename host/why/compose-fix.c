@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * compose-fix - suggested fixes for the containers of Compose, as changes to compose.yaml; see why.h
+ * compose-fix - see compose-fix.h
  *
  * The next `compose up` undoes a `docker network connect`, and Compose has no -p or --dns.
  */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* compose-fix - fixes for Compose's containers, as keys of compose.yaml */
+/* compose-fix - suggested fixes for the containers of Compose, as changes to compose.yaml */
 #ifndef WHY_COMPOSE_FIX_H
 #define WHY_COMPOSE_FIX_H
 

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * container-state - causes in a container's state and networks, and the engine's command for each; see why.h
- */
+/* container-state - see container-state.h */
 #include "host/why/container-state.h"
 
 #include <errno.h>

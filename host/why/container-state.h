@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* container-state - causes in a container's state and networks; see why.h */
+/* container-state - causes in a container's state and networks, with the engine's commands; see why.h */
 #ifndef WHY_CONTAINER_STATE_H
 #define WHY_CONTAINER_STATE_H
 

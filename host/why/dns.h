@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* dns - name resolution, as the client does it; see why.h */
+/* dns - resolve the target's name as the client would, and explain a failure; see why.h */
 #ifndef WHY_DNS_H
 #define WHY_DNS_H
 

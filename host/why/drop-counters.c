@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * drop-counters - find drops that nftrace cannot show; see why.h
+ * drop-counters - see drop-counters.h
  *
  * The probe is repeated, and the counters of iptables-legacy, qdiscs and rp_filter are compared.
  */

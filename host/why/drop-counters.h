@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* drop-counters - drops that nftrace cannot show; see why.h */
+/* drop-counters - find drops that nftrace cannot show; see why.h */
 #ifndef WHY_DROP_COUNTERS_H
 #define WHY_DROP_COUNTERS_H
 

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * host-port - diagnose a port of this host: its DNAT target, or the container that should publish it;
- * see why.h
- */
+/* host-port - see host-port.h */
 #include "host/why/host-port.h"
 
 #include <fcntl.h>

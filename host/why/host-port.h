@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* host-port - a port of this host: its DNAT target, or who should publish it; see why.h */
+/* host-port - diagnose a port of this host: its DNAT target, or who should publish it; see why.h */
 #ifndef WHY_HOST_PORT_H
 #define WHY_HOST_PORT_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * indirect-node-path - explain why there is no direct path to another node; see why.h
+ * indirect-node-path - see indirect-node-path.h
  *
  * With a cluster tunnel (`netd init --tunnel`) a third node relays between two hosts when NAT
  * traversal fails. The cause is derived from netd's observations (path.list), and from probes

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* indirect-node-path - why there is no direct path to another node; see why.h */
+/* indirect-node-path - explain why there is no direct path to another node; see why.h */
 #ifndef WHY_INDIRECT_NODE_PATH_H
 #define WHY_INDIRECT_NODE_PATH_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ipv6-port-relay - IPv6 clients of an IPv4-only container, which heddle-ports relays; see why.h */
+/* ipv6-port-relay - see ipv6-port-relay.h */
 #include "host/why/ipv6-port-relay.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ipv6-port-relay - IPv6 clients that heddle-ports relays to an IPv4-only container; see why.h */
+/* ipv6-port-relay - IPv6 clients of an IPv4-only container, which heddle-ports relays; see why.h */
 #ifndef WHY_IPV6_PORT_RELAY_H
 #define WHY_IPV6_PORT_RELAY_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* kubernetes-pod-query - pass a query about a pod to heddle's Kubernetes agent; see why.h */
+/* kubernetes-pod-query - see kubernetes-pod-query.h */
 #include "host/why/kubernetes-pod-query.h"
 
 #include <errno.h>

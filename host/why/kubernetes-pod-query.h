@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* kubernetes-pod-query - queries about pods, which heddle's agent answers */
+/* kubernetes-pod-query - pass a query about a pod to heddle's Kubernetes agent */
 #ifndef WHY_KUBERNETES_POD_QUERY_H
 #define WHY_KUBERNETES_POD_QUERY_H
 

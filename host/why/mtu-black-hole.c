@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* mtu-black-hole - detect a path that silently drops large packets; see why.h */
+/* mtu-black-hole - see mtu-black-hole.h */
 #include "host/why/mtu-black-hole.h"
 
 #include <netinet/in.h>

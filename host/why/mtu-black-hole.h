@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* mtu-black-hole - paths that drop large packets; see why.h */
+/* mtu-black-hole - detect a path that silently drops large packets; see why.h */
 #ifndef WHY_MTU_BLACK_HOLE_H
 #define WHY_MTU_BLACK_HOLE_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* neighbour-table - diagnose wrong MAC addresses, and failed ARP or neighbour discovery; see why.h */
+/* neighbour-table - see neighbour-table.h */
 #include "host/why/neighbour-table.h"
 
 #include <netinet/in.h>

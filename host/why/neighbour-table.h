@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* neighbour-table - ARP and neighbour discovery; see why.h */
+/* neighbour-table - diagnose wrong MAC addresses, and failed ARP or neighbour discovery; see why.h */
 #ifndef WHY_NEIGHBOUR_TABLE_H
 #define WHY_NEIGHBOUR_TABLE_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* probe-progress - how far the packet got and what is ruled out, when no probe shows a cause; see why.h */
+/* probe-progress - see probe-progress.h */
 #include "host/why/probe-progress.h"
 
 #include <stdio.h>

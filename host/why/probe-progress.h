@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* probe-progress - how far the packet got, when no probe shows a cause */
+/* probe-progress - how far the packet got and what is ruled out, when no probe shows a cause */
 #ifndef WHY_PROBE_PROGRESS_H
 #define WHY_PROBE_PROGRESS_H
 

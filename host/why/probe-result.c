@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* probe-result - send the probe, and interpret its reply or timeout; see why.h */
+/* probe-result - see probe-result.h */
 #include "host/why/probe-result.h"
 
 #include <errno.h>

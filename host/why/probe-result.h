@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* probe-result - what a reply or a timeout means; see why.h */
+/* probe-result - send the probe, and interpret its reply or timeout; see why.h */
 #ifndef WHY_PROBE_RESULT_H
 #define WHY_PROBE_RESULT_H
 

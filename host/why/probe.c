@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * probe - send one packet, and trace it through all firewalls of this host; see why.h
+ * probe - see probe.h
  *
  *	web ── SYN ──> host ── SYN ──> db		each gets a table that sets nftrace
  *

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* probe - the traced probe, and the simulated external host; see why.h */
+/* probe - send one packet, and trace it through all firewalls of this host; see why.h */
 #ifndef WHY_PROBE_H
 #define WHY_PROBE_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* probes-for-doctor-and-users - the probes of `heddle doctor` and heddle-users; see why.h */
+/* probes-for-doctor-and-users - see probes-for-doctor-and-users.h */
 #include "host/why/probes-for-doctor-and-users.h"
 
 #include <errno.h>

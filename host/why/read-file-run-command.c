@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* read-file-run-command - read a file of the host, or the output of a command; see why.h */
+/* read-file-run-command - see read-file-run-command.h */
 #include "host/why/read-file-run-command.h"
 
 #include <fcntl.h>

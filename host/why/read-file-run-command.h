@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* read-file-run-command - files and commands of the host */
+/* read-file-run-command - read a file of the host, or the output of a command */
 #ifndef WHY_READ_FILE_RUN_COMMAND_H
 #define WHY_READ_FILE_RUN_COMMAND_H
 

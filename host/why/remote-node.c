@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * remote-node - diagnose a target on another node of the cluster; see why.h
+ * remote-node - see remote-node.h
  *
  * The remote netd traces the probe, and reports which rule of its host drops it. If it does not
  * respond, only this host is examined.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* remote-node - a target on another host of the cluster; see why.h */
+/* remote-node - diagnose a target on another node of the cluster; see why.h */
 #ifndef WHY_REMOTE_NODE_H
 #define WHY_REMOTE_NODE_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* route - diagnose the routes to the target and back, including those of macvlans; see why.h */
+/* route - see route.h */
 #include "host/why/route.h"
 
 #include <errno.h>

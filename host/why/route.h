@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* route - routes to the target and back; see why.h */
+/* route - diagnose the routes to the target and back, including those of macvlans; see why.h */
 #ifndef WHY_ROUTE_H
 #define WHY_ROUTE_H
 

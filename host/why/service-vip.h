@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* service-vip - the task of a service that a diagnosis follows */
+/* service-vip - resolve a service's VIP or published port to one of its tasks */
 #ifndef WHY_SERVICE_VIP_H
 #define WHY_SERVICE_VIP_H
 

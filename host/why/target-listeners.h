@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* target-listeners - the program on the target's port; see why.h */
+/* target-listeners - diagnose a target whose program does not listen, or is paused; see why.h */
 #ifndef WHY_TARGET_LISTENERS_H
 #define WHY_TARGET_LISTENERS_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* tcp-handshake - a complete TCP connection, for --connect: does the server close it at once?  See why.h */
+/* tcp-handshake - see tcp-handshake.h */
 #include "host/why/tcp-handshake.h"
 
 #include <ctype.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* tcp-handshake - a complete TCP connection, for --connect; see why.h */
+/* tcp-handshake - a complete TCP connection, for --connect, which the server may close at once; see why.h */
 #ifndef WHY_TCP_HANDSHAKE_H
 #define WHY_TCP_HANDSHAKE_H
 

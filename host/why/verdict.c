@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* verdict - end the diagnosis with a cause, and format the verdict; see why.h */
+/* verdict - see verdict.h */
 #include "host/why/verdict.h"
 
 #include <stdarg.h>

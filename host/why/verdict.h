@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* verdict - the result of a diagnosis, as JSON and as text */
+/* verdict - end the diagnosis with a cause, and format the verdict */
 #ifndef WHY_VERDICT_H
 #define WHY_VERDICT_H
 

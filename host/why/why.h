@@ -8,57 +8,21 @@
  *
  * A function diagnose_…() returns whether it has ended the diagnosis.  A function note_…() adds a
  * remark to a connection that works.  This header has the state that they share, and each file's
- * own header has its functions:
+ * own header has its functions.
  *
- *	query.c				parses the query
- *	verdict.c			formats causes and the verdict
- *	cause-text.c			expands the placeholders of a cause's texts
- *	end-points.c			the namespaces and attachments of the client and the server
- *	fix-kind.c			what a suggested fix does
- *	fix-text.c			makes the values in a suggested fix safe for a shell
- *	dns.c				name resolution, as the client does it
- *	name-lookup.c			one lookup with the client's resolver files
- *	dns-query.c			one query to one DNS server
- *	confined-file-read.c		files that a container controls
- *	read-file-run-command.c		files and commands of the host
- *	container-inventory.c		the containers of all engines, also stopped and remote ones
- *	cluster-request.c		requests to netd, and their failures
- *	container-state.c		causes in a container's state and networks
- *	other-networks.c		causes that show only across a container's networks
- *	compose-fix.c			fixes for Compose's containers, as keys of compose.yaml
- *	client-interfaces.c		the client's interfaces
- *	address-owner.c			the attachment, container or network that has an address
- *	target-address.c		who has the target's address
- *	service-vip.c			the task behind a service's address
- *	route.c				routes to the target and back
- *	neighbour-table.c		ARP and neighbour discovery
- *	host-port.c			a port of this host: its DNAT target, or who should publish it
- *	subnet-overlap.c		a container network that hides a LAN or an engine's bridge from this host
- *	ipv6-port-relay.c		IPv6 clients that heddle-ports relays to an IPv4-only container
- *	port-listeners.c		the sockets that listen in a namespace
- *	target-listeners.c		the program on the target's port
- *	probe.c				the traced probe, and the simulated external host
- *	forged-reply.c			the reply to a UDP probe
- *	external-client.c		where a simulated client's packets arrive, and its replies leave
- *	probe-result.c			the verdict on a probe, and the explanations of a failed one
- *	drop-counters.c			drops that nftrace cannot show
- *	mtu-black-hole.c		paths that drop large packets
- *	dropping-rule.c			who owns the rule that drops the probe
- *	blame-rule.c			a rule that drops or translates the probe, and a narrow fix
- *	rule-command.c			the command that adds a rule to another program's firewall
- *	remote-node.c			a target on another host of the cluster
- *	overlay-guest.c			another program's container or virtual machine that an overlay keeps out
- *	remote-task.c			a service's task on another host
- *	remote-query.c			the query for the target's host, and its client there
- *	publish-option.c		the value of a suggested -p
- *	host-firewall.c			reverse path filters, and firewalld's settings
- *	indirect-node-path.c		why there is no direct path to that host
- *	tcp-handshake.c			a complete TCP connection, for --connect
- *	probe-progress.c		how far the packet got, when no probe shows a cause
- *	kubernetes-pod-query.c		queries about pods, which heddle's agent answers
- *	incomplete-attachment.c		what CHECK finds missing, and which repair restores it
- *	repair-dry-run.c		whether a repair would change anything for the connection
- *	probes-for-doctor-and-users.c	the probes of `heddle doctor` and heddle-users
+ * query.c parses the query, and run_diagnosis_steps() in cli/why.c runs the steps in this order:
+ *
+ *	diagnose_client_links()		client-interfaces.c	the client's interfaces
+ *	diagnose_name_resolution()	dns.c			the target's name
+ *	diagnose_service_vip()		service-vip.c		the task behind a service's address
+ *	diagnose_target_address()	target-address.c	who has the target's address
+ *	diagnose_dns_target()		dns.c			a target that is a DNS server
+ *	diagnose_target_listener()	target-listeners.c	the program on the target's port
+ *	diagnose_with_probe()		probe-result.c		one traced packet
+ *
+ * If the probe fails, explanations[] in probe-result.c lists the functions that look for the cause,
+ * in order.  If no step ends the diagnosis, probe-progress.c reports how far the packet got.
+ * verdict.c formats the result.
  */
 #ifndef WHY_H
 #define WHY_H

@@ -292,6 +292,11 @@ ports_and_guard_return() {
 	agent_kill
 	AGENT=$OLD_BUILD/heddle-kubernetes agent_run a
 	agents_ready a
+	# The step of docs/upgrade.md for a downgrade.
+	on_host a nft list set inet heddle_routes nodes4
+	on_host a nft delete table inet heddle_routes
+	wait_for on_host a nft list set inet heddle_routes inside4
+	not on_host a nft list set inet heddle_routes nodes4
 	wait_for host_port_works 8080
 	# The API server has no address of the pod, so the agent knows it only from the record.
 	deny_ingress web

@@ -38,6 +38,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/subprocess.h"
+#include "lib/kernel/nl.h"
 
 #define MAX_ARGS	  32	/* maximum arguments of the command line */
 #define MAX_CMDLINE_BYTES 65536 /* its maximum bytes */
@@ -333,6 +334,8 @@ int command_why_diagnose(const struct host_conf *host_conf, struct command_line 
 		return command_error(r == -EACCES && *refusal.msg ? &refusal : e);
 	if (w.outcome == WHY_UNDECIDED)
 		diagnose_connection(&w, connect);
+	if (w.outcome == WHY_FAULT && nl_dump_errno && why_blame(&w, CAUSE_KERNEL_FAILS))
+		w.outcome = WHY_UNKNOWN;
 	answer = verdict_to_json(&w);
 
 	status = verdict_print(answer, line->json);

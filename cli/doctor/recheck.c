@@ -11,6 +11,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/strlist.h"
+#include "lib/kernel/nl.h"
 
 #define PAUSE_MS	300 /* after the first run; each further pause is so much longer */
 #define MAX_RUNS	5
@@ -25,8 +26,11 @@ void recheck_run_once(struct doctor *d, const struct doctor_check *check)
 	struct err why = { 0 };
 
 	d->current_check = check->name;
+	nl_dump_errno = 0;
 	if (check->run(d, &why) < 0)
 		doctor_fail_check(d, why.msg);
+	else if (nl_dump_errno)
+		doctor_skip_check(d, "the kernel has failed to send a list");
 	d->demotes_findings_to_notes = false;
 }
 

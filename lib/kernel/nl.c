@@ -488,6 +488,8 @@ int nl_commit_without_reply(struct nl *nl, struct err *e)
 	return r;
 }
 
+_Thread_local int nl_dump_errno;
+
 int nl_query(struct nl *nl, int (*cb)(const struct nlmsghdr *nlh, void *data), void *data,
 	     struct err *e)
 {
@@ -504,6 +506,8 @@ int nl_query(struct nl *nl, int (*cb)(const struct nlmsghdr *nlh, void *data), v
 		r = nl_exchange(&state);
 	} while (r == 0 && state.interrupted && ++tries < DUMP_TRIES);
 
+	if (dump && (r == -EAGAIN || r == -ENOBUFS || r == -ENOMEM))
+		nl_dump_errno = -r;
 	nl->has_unread |= dump && r == -ECANCELED;
 	nl_discard_queue(nl);
 

@@ -104,6 +104,9 @@ void nl_discard_queue(struct nl *nl);
 int nl_query(struct nl *nl, int (*cb)(const struct nlmsghdr *nlh, void *data), void *data,
 	     struct err *e);
 
+/* Set by nl_query() if a dump times out or runs out of memory, which a caller could take for an empty list. */
+extern _Thread_local int nl_dump_errno;
+
 /*
  * Send up to NL_GET_BATCH_SIZE queued get requests in one batch.  @cb receives each reply with the index of
  * its request; -ENOENT replies are skipped.  Return: 0 or an errno.

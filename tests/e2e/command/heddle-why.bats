@@ -983,3 +983,24 @@ for i in range(1000):
 	run_heddle why --json "$(netns_name a)" 10.1.0.3:85
 	[[ $status == 1 && $(jq -r '.result, .cure' <<<"$out") == $'fault\nUse port '*', or start the program on port 85.' ]]
 }
+
+# with_failed_dump N ARGUMENT…: run heddle, whose Nth request for a list of addresses fails
+with_failed_dump() {
+	local calls=$BATS_TEST_TMPDIR/calls position
+	local traced=(in_ns host "${HEDDLE_IN[@]}" env ASAN_OPTIONS=detect_leaks=0 strace -qq -o "$calls" -e signal=none -e trace=sendto)
+	capture "${traced[@]}" "${HEDDLE_CMD[@]}" "${@:2}"
+	position=$(grep -n RTM_GETADDR "$calls" | sed -n "$1s/:.*//p")
+	capture "${traced[@]}" -e "inject=sendto:error=ENOBUFS:when=$position" "${HEDDLE_CMD[@]}" "${@:2}"
+}
+
+@test "why and doctor do not take a list that the kernel has failed to send for an empty one" {
+	fails host 10.1.0.3:85 'no program of b listens on port 85'
+	with_failed_dump 1 why host 10.1.0.3:85
+	[[ $status == 2 && $out == *'the kernel has failed to send a list'* ]] || fail "why: $out"
+	# Some checks fail instead, and succeed when doctor repeats them.
+	for n in {1..10}; do
+		with_failed_dump "$n" doctor
+		[[ $out != *'could not run completely: the kernel has failed to send a list'* ]] || return 0
+	done
+	fail "doctor notes no failure"
+}

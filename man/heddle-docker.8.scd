@@ -220,7 +220,7 @@ heddle finds a spare by the name of docker_gwbridge's device. If the device has 
 *docker ps* does not show them. To get them listed again, remove such a docker_gwbridge while no container uses it, and restart the container.
 If the container is also on an open network, the network with the allow-list gets the default route. Give its ports fixed numbers on the host: one whose number
 Docker chooses is lost if the open network joins first. A container that is also on one of Docker's own bridges needs no docker_gwbridge to start,
-so a prune does not change its ports.
+so a prune does not change its ports, provided that _/run/docker.sock_ exists.
 
 If a hand-written conflist names no _gateway_ for its subnet, dockerd would route the container through docker_gwbridge. heddle prevents that under an egress
 allow-list, and for a container with published ports under either list. The container then gets the conflist's default route, if there is one. It gets none

@@ -102,6 +102,20 @@ pin_spare() {
 	not has_table heddle-spare-guard
 }
 
+@test "without dockerd's API and docker_gwbridge, a container that leaves Docker's bridge gets no spare" {
+	docker a network rm docker_gwbridge
+	docker a network create front
+	run_tracked job front -p 80
+	hide_api
+	# The watcher would keep its stream of events.
+	driver_end a
+	driver_start a
+	hidden_docker network connect listed job
+	hidden_docker network disconnect front job
+	at job ip -j link show type veth | jq_true 'length == 1'
+	routes_via job 10.7.1.1
+}
+
 @test "a connect fails if a blocking rule cannot be installed, but not if the resolver cannot start" {
 	local owner
 	docker a network disconnect back app

@@ -152,7 +152,10 @@ static bool report_missing_default_route(struct doctor *d, const struct sample_c
 		    !lacks_default_route(d, c, ep))
 			continue;
 		restart = why_format_restart_command(ep);
-		doctor_report(d, cause, restart, ep->display_name, ep->network);
+		if (c->engine == SAMPLE_DOCKER && !docker_route_is_expected(net))
+			doctor_report(d, CAUSE_CONFIG_NO_GATEWAY, ep->display_name, ep->network);
+		else
+			doctor_report(d, cause, restart, ep->display_name, ep->network);
 		return true;
 	}
 

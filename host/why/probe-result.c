@@ -9,6 +9,7 @@
 
 #include "host/attachments/container-find.h"
 #include "host/attachments/result-cache.h"
+#include "host/repair/docker-route.h"
 #include "host/why/allow-list-steps.h"
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
@@ -62,12 +63,16 @@ static bool can_repair_reopen_client(struct why *w)
 	return false;
 }
 
-static bool blame_missing_default_route(struct why *w)
+static bool blame_missing_default_route(struct why *w, const char *network)
 {
+	const struct network *net = network ? store_network_by_name(&w->store, network) : NULL;
 	AUTO_FREE char *caution = why_format_reopening_caution(w->host_conf, w->client.name);
 	const char *engine = can_repair_reopen_client(w) ? ""
 							 : why_get_container_engine(w, &w->client);
 
+	if (strcmp(engine, "docker") == 0 && net && !net->internal &&
+	    !docker_route_is_expected(net))
+		return why_blame(w, CAUSE_CONFIG_NO_GATEWAY, w->client.name, net->name);
 	/* A Docker container's default route is in no result, so no repair restores it. */
 	if (strcmp(engine, "docker") == 0)
 		return why_blame(w, CAUSE_OWN_NO_DEFAULT_ROUTE, engine);
@@ -77,8 +82,8 @@ static bool blame_missing_default_route(struct why *w)
 static bool diagnose_probe_send_error(struct why *w)
 {
 	const int error = w->probe_packet.send_errno;
-	bool is_attached = false, has_family = false, may_have_route = false;
-	const char *routeless_network = NULL;
+	bool is_attached = false, has_family = false;
+	const char *routeless_network = NULL, *routed_network = NULL;
 	const struct inventory_endpoint *ep;
 	const char *engine;
 	size_t cursor = 0;
@@ -101,11 +106,11 @@ static bool diagnose_probe_send_error(struct why *w)
 		if (cache_entry_omits_default_route(ep->cache_entry, w->target_ip.family))
 			routeless_network = ep->network;
 		else
-			may_have_route = true;
+			routed_network = ep->network;
 	}
 	if (!has_family && w->target_ip.family == AF_INET6 && diagnose_disabled_slaac(w))
 		return true;
-	if (has_family && !may_have_route)
+	if (has_family && !routed_network)
 		return why_blame(w, CAUSE_CONFIG_NO_DEFAULT_ROUTE,
 				 ip_family_name(w->target_ip.family), routeless_network,
 				 w->target_ip.family == AF_INET ? "0.0.0.0/0" : "::/0");
@@ -118,7 +123,7 @@ static bool diagnose_probe_send_error(struct why *w)
 
 	if (is_attached && !has_family)
 		return why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->target_ip.family));
-	return blame_missing_default_route(w);
+	return blame_missing_default_route(w, routed_network);
 }
 
 /* ---- no reply -------------------------------------------------------------- */

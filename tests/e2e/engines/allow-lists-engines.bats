@@ -130,6 +130,8 @@ compare_with_model() {
 	[[ -z $(in_docker a job ip route show default) ]]
 }
 
+has_no_default_route() { [[ -z $(at "$1" ip route show default) ]]; }
+
 @test "Docker: under an egress list, a conflist without a gateway has the default route that the plugins choose" {
 	need_dockerd
 	host_start a b
@@ -143,6 +145,19 @@ compare_with_model() {
 	listen b 80 81
 	wait_for connects job "$(host_ip b)" 80
 	not connects job "$(host_ip b)" 81
+
+	# It has none if dockerd allocates the container's ports.
+	on_host a sed -i 's/}]}$/}, {"type": "portmap", "capabilities": {"portMappings": true}}]}/' /etc/cni/net.d/manual.conflist
+	docker a rm --force job
+	run_tracked server gatewayless -p 8080:80 --stop-timeout 0
+	wait_for has_no_default_route server
+	fails_with 'network manual names no gateway' heddle a doctor
+	fails_with 'Add the key gateway beside the subnet' heddle a why server "$(host_ip b):80"
+	on_host a sed -i 's/"subnet"/"gateway": "10.7.9.1", &/' /etc/cni/net.d/manual.conflist
+	docker a restart server
+	track server
+	wait_for connects server "$(host_ip b)" 80
+	not connects server "$(host_ip b)" 81
 }
 
 # has_spare_guard CONTAINER

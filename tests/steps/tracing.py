@@ -10,6 +10,7 @@ from world import World
 CONTINUE, KILL, RELEASE = b"c", b"k", b"r"
 SILENCE_LIMIT_S = 600
 POLL_S = 0.1
+UNPROBED_STEP = "dockerd: -conntrack"  # it deletes the probes' thousands of flows one by one
 
 
 class Trace:
@@ -47,7 +48,8 @@ class Trace:
             word, _, rest = self.tracer.stdout.readline().decode(errors="replace").strip().partition(" ")
             if word == "step":
                 silent_polls, self.answer = 0, CONTINUE
-                yield rest
+                if rest != UNPROBED_STEP:
+                    yield rest
                 self.tracer.stdin.write(self.answer)
             elif word == "exit":
                 self.status = int(rest)

@@ -223,8 +223,9 @@ Docker chooses is lost if the open network joins first. A container that is also
 so a prune does not change its ports, provided that _/run/docker.sock_ exists.
 
 If a hand-written conflist names no _gateway_ for its subnet, dockerd would route the container through docker_gwbridge. heddle prevents that under an egress
-allow-list, and for a container with published ports under either list. The container then gets the conflist's default route, if there is one. It gets none
-if dockerd allocates its published ports, as it does without _ports=heddle_; add the _gateway_ and restart the container.
+allow-list, and for a container with published ports under either list. heddle then sets the conflist's default route, if there is one, but Docker's resolver
+forwards no queries to a name server on the host's loopback address. The container gets no default route
+if dockerd allocates its published ports, as it does without _ports=heddle_. In both cases, add the _gateway_ and restart the container.
 
 A container that already has a spare on a device with another name cannot be restricted while it runs. *heddle network update* refuses the network's first allow-list and *--internal*,
 and names the container to stop. If the update comes from another node of the cluster, it succeeds, and *the container stays open until you restart it*.
@@ -238,6 +239,8 @@ These ways remain open:
   a new spare, or through the default route of an open network whose _gw-priority_ is not known yet.
 - After *docker network prune* has removed docker_gwbridge, _inet heddle-spare-guard_ of a running container may have the wrong subnet. When the container leaves the last of
   Docker's own bridges, its new spare is then open until *heddle-docker --watch* has handled that event.
+- If a hand-written conflist has a _gateway_ but no DNS, there is no _inet heddle-dns-guard_. Docker's resolver then forwards any query to a name server on the
+  host's loopback address.
 - When a container leaves an open network of Docker's own drivers, its DNS queries can leave until *heddle-docker --watch* has handled that event.
 - A query that the container sends while *docker network disconnect* removes it from a network with an allow-list can reach the host's name servers.
 - On a network with _dns-servers_ and no allow-list, the first queries after a connect, or after a start with Docker 27 and earlier, can reach the host's name servers.

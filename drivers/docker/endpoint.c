@@ -635,7 +635,7 @@ static void record_gateways(const struct network *net, struct docker_endpoint *r
 			record->gateways[record->n_gateways++] = *gateways[i];
 }
 
-/* Record the next hops of the ADD's default routes, for a conflist that leaves its gateway to the IPAM plugin. */
+/* Record the ADD's default routes for heddle to set, if the conflist names no gateway.  With one, dockerd would forward DNS queries past the list. */
 static void record_gateways_of_add(const struct driver *d, struct docker_endpoint *record)
 {
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
@@ -652,8 +652,11 @@ static void record_gateways_of_add(const struct driver *d, struct docker_endpoin
 
 		if (route->dst.len == 0 && route->table == 0 && ip_is_set(&gw) &&
 		    ip_net_contains(family == AF_INET ? &record->ipv4 : &record->ipv6, &gw) &&
-		    !docker_endpoint_find_gateway(record, family).family)
+		    !docker_endpoint_find_gateway(record, family).family) {
 			record->gateways[record->n_gateways++] = gw;
+			record->heddle_sets_default_route = true;
+			record->gateway_state = DOCKER_GATEWAY_WITHHELD;
+		}
 	}
 }
 
@@ -848,7 +851,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 	if (r < 0)
 		return r;
 	forbids_gwbridge = would_bypass_list_without_gateway(&j);
-	if (forbids_gwbridge)
+	if (forbids_gwbridge && !j.net->internal)
 		record_gateways_of_add(d, j.record);
 	r = commit_join(&j, e);
 	if (r < 0)

@@ -135,7 +135,10 @@ has_no_default_route() { [[ -z $(at "$1" ip route show default) ]]; }
 @test "Docker: under an egress list, a conflist without a gateway has the default route that the plugins choose" {
 	need_dockerd
 	host_start a b
+	on_host a sh -c 'echo nameserver 127.0.0.53 >/run/resolv && mount --bind /run/resolv /etc/resolv.conf'
+	name_server a 127.0.0.53 1
 	docker_host a
+	on_host a mkdir -p /etc/cni/net.d
 	on_host a tee /etc/cni/net.d/manual.conflist <<<'{"cniVersion": "1.0.0", "name": "manual", "plugins": [{"type": "bridge",
 		"bridge": "manual0", "isGateway": true, "ipMasq": true,
 		"ipam": {"type": "host-local", "subnet": "10.7.9.0/24", "routes": [{"dst": "0.0.0.0/0"}]},
@@ -145,6 +148,8 @@ has_no_default_route() { [[ -z $(at "$1" ip route show default) ]]; }
 	listen b 80 81
 	wait_for connects job "$(host_ip b)" 80
 	not connects job "$(host_ip b)" 81
+	# dockerd would forward the query from the host's namespace, past the list.
+	not resolves job leak.example 192.0.2.1
 
 	# It has none if dockerd allocates the container's ports.
 	on_host a sed -i 's/}]}$/}, {"type": "portmap", "capabilities": {"portMappings": true}}]}/' /etc/cni/net.d/manual.conflist

@@ -114,6 +114,8 @@ b_says() {
 	fix=${fix#*\`heddle }
 	eval "heddle a ${fix%\`*}"
 	wait_for says a 1 'the service front has no task' :80/udp
+	heddle a service update --publish-add published=81,target=80,mode=host front
+	says a 1 'publishes port 81 for tcp, not for udp*opens the port on all nodes; mode=host needs the long form' :81/udp
 
 	# Host b simulates the client with the address that it sees.
 	says a 0 'up to the container.*traced up to the container on node b' 10.99.0.77 :8080/udp

@@ -219,8 +219,10 @@ heddle finds a spare by the name of docker_gwbridge's device. If the device has 
 *docker network prune*, a container on a network with an enforced allow-list gets no spare. heddle then allocates its ports as with _ports=heddle_: they work, but
 *docker ps* does not show them. To get them listed again, remove such a docker_gwbridge while no container uses it, and restart the container.
 If the container is also on an open network, the network with the allow-list gets the default route. Give its ports fixed numbers on the host: one whose number
-Docker chooses is lost if the open network joins first. A container that is also on one of Docker's own bridges needs no docker_gwbridge to start,
-so a prune does not change its ports, provided that _/run/docker.sock_ exists.
+Docker chooses is lost if the open network joins first.
+
+With Docker 28 and later, a prune does not change the ports of a container that is also on one of Docker's own bridges, provided that _/run/docker.sock_
+exists. With an earlier Docker, such a container can conflict with its own port at the next boot, and stay down. Start it with *docker start*.
 
 If a hand-written conflist names no _gateway_ for its subnet, dockerd would route the container through docker_gwbridge. heddle prevents that under an egress
 allow-list, and for a container with published ports under either list. heddle then sets the conflist's default route, if there is one, but Docker's resolver

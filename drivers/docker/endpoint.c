@@ -226,8 +226,9 @@ static bool needs_bound_ports(const struct join *j)
 }
 
 /*
- * Whether one of Docker's bridges gives the container a gateway, so that it needs no spare yet, and heddle would find a later one, which takes
- * dockerd's API.  dockerd's store may still list a pruned docker_gwbridge, so only the device's name tells that from a renamed one.
+ * Whether one of Docker's bridges gives the container a gateway, so that it needs no spare yet, and heddle could block a later
+ * one.  That takes dockerd's API, and Docker 28: after a start with an earlier one, the spare could be open for a moment.
+ * dockerd's store may still list a pruned docker_gwbridge, so only the device's name tells that from a renamed one.
  */
 static bool can_start_without_gwbridge(const struct join *j)
 {
@@ -248,7 +249,7 @@ static bool can_start_without_gwbridge(const struct join *j)
 			      engine_endpoint_find_by_network_id(container, network->id);
 	}
 
-	return has_bridge && access(j->driver->dockerd_socket, F_OK) == 0;
+	return has_bridge && j->has_netns && access(j->driver->dockerd_socket, F_OK) == 0;
 }
 
 static enum port_mode choose_port_mode(const struct join *j)

@@ -2,7 +2,7 @@
 /*
  * chain-state - what an interface plugin and its built-in chained plugins tell each other
  *
- * plugins/chained/builtin-chain.c keeps one state for an ADD or a DEL, and sets @chain in the
+ * plugins/chained/builtin-chain.c keeps one state for each call, and sets @chain in the
  * requests of those plugins that use it.  A copy of such a request refers to the same state.
  */
 #ifndef CHAIN_STATE_H
@@ -22,6 +22,7 @@ struct chain_state {
 	 */
 	struct masq *deferred_masq;
 	bool has_foreign_bridge; /* ADD: the bridge plugin found one that heddle did not create */
+	bool is_internal_overlay; /* as netd says; it closes the bridge before it writes the config */
 
 	bool port_has_no_antispoof_rules; /* DEL: the chain has looked, and found none */
 	bool address_still_in_use; /* DEL: a chained plugin has left something that refers to it */

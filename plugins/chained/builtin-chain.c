@@ -37,7 +37,7 @@ struct part {
 };
 
 struct parts {
-	struct chain_state state; /* for ADD and DEL; first, for get_parts() */
+	struct chain_state state; /* first, for get_parts() */
 	struct part list[N_PARTS];
 	struct masq masq;      /* ADD: masquerading deferred to install_nat_and_forward_rules() */
 	struct portmap *ports; /* ADD: left to finish_published_ports(); NULL: there are none */
@@ -82,6 +82,7 @@ static int find_configured_chained_plugins(const struct cni_request *rq, struct 
 		part->rq.conf = conf;
 		part->rq.enclosing_plugin_conf = &rq->conf;
 	}
+	ret->list[MAIN_PLUGIN].rq.chain = ret->list[FIREWALL].rq.chain = &ret->state;
 	/* Docker's driver publishes ports while dockerd is still configuring the container. */
 	if (rq->command == CNI_REPAIR && rq->env.repairs_only_ports)
 		for (size_t i = 0; i < N_PARTS; i++)
@@ -410,8 +411,6 @@ static int builtin_chain_add(const struct cni_request *rq, struct cni_result *re
 		r = firewall_validate_keys(&p.list[FIREWALL].rq, e);
 	if (r < 0)
 		return r;
-	p.list[MAIN_PLUGIN].rq.chain = &p.state;
-	p.list[FIREWALL].rq.chain = &p.state;
 	if (p.list[PORTMAP].plugin || p.list[FIREWALL].plugin) {
 		(void)nl_open(NETLINK_NETFILTER, &nft, NULL);
 		p.state.deferred_masq = &p.masq;

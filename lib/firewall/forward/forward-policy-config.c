@@ -30,6 +30,7 @@ void forward_policy_init(struct forward_policy *policy, const struct cni_request
 	policy->network = rq->network;
 	policy->heddle_created_bridge = rq->command == CNI_ADD && rq->chain &&
 					!rq->chain->has_foreign_bridge;
+	policy->keeps_internal = rq->chain && rq->chain->is_internal_overlay;
 	policy->container_id = rq->container_id;
 	owner_init_attachment_tags(&policy->network_owner, rq->network, "", "");
 	policy->host_route_ifname = prev ? attachment_host_ifname(prev) : "";

@@ -223,9 +223,11 @@ void forward_append_bridge_element(struct owned_elements *ret, const struct nft_
 			      policy->allowed_routed_dsts_acl.name);
 }
 
-/* Whether other containers may still depend on @set: see lan_isolation_remove_bridge_wide(). */
-static bool is_left_to_lan_isolation(const struct forward_policy *policy, const struct nft_set *set)
+/* Whether the element of @set is netd's, or other containers may still depend on it: see lan_isolation_remove_bridge_wide(). */
+static bool is_left_to_others(const struct forward_policy *policy, const struct nft_set *set)
 {
+	if (set == &ruleset_internal_bridges && policy->keeps_internal && !policy->internal)
+		return true;
 	return lan_isolation_applies(policy) &&
 	       (set == &ruleset_separated_bridges || set == &ruleset_internal_bridges ||
 		set == &ruleset_no_icc_bridges);
@@ -239,7 +241,7 @@ void forward_list_bridge_elements(struct owned_elements *ret, const struct forwa
 	     !(wanted && policy->backend == FORWARD_BACKEND_IPTABLES) && forward_shared_sets[i];
 	     i++)
 		if (bridge_belongs_in_set(policy, forward_shared_sets[i]) == wanted &&
-		    !is_left_to_lan_isolation(policy, forward_shared_sets[i]))
+		    !is_left_to_others(policy, forward_shared_sets[i]))
 			forward_append_bridge_element(ret, forward_shared_sets[i], policy);
 	ret->shared_owner_for_appends = NULL;
 }

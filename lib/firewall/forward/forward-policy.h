@@ -72,7 +72,8 @@ struct forward_policy {
 	enum forward_backend backend;
 	enum firewall_isolation ingress_policy;
 	enum unpublished_ports unpublished_ports;
-	bool internal; /* nothing is routed into or out of its bridge */
+	bool internal;	     /* nothing is routed into or out of its bridge */
+	bool keeps_internal; /* even without @internal: netd has closed the bridge */
 	bool strict_isolation;
 	bool hairpin;
 	bool accepts_routed_sources;

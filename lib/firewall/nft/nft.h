@@ -219,16 +219,8 @@ int nft_commit(struct nft_batch *b, struct err *e);
 
 /*
  * A change of @count items, such as ports, that is safe to interrupt between any two.  It is one
- * transaction, unless the kernel refuses that as too long for the socket.
- *
- *	struct nft_parts parts = { .count = n, .genid = genid };
- *
- *	do {
- *		nft_begin_part(&b, nl, &parts);
- *		for (size_t i = parts.begin; i < parts.end; i++)
- *			…
- *		r = nft_commit_part(&b, &parts, e);
- *	} while (r > 0);
+ * transaction, unless the kernel refuses that as too long for the socket.  Set @count and @genid.  Then
+ * begin a part, add the items from @begin to before @end, and commit it, for as long as that returns 1.
  */
 struct nft_parts {
 	size_t count;

@@ -141,6 +141,23 @@ has_no_rules_for() { [[ $(on_host a nft list ruleset) != *"$1"* ]]; }
 	done
 }
 
+# netd writes the config after it has closed the bridge, so an engine or the watcher may still have the former one.
+@test "an ADD or a repair with a config from before --internal leaves the bridge closed" {
+	local former='del(.firewall.internal)' changes=$BATS_TEST_TMPDIR/changes result
+	start_hosts --internal
+	host_background a nft monitor elements >"$changes"
+	has_seen_mark() {
+		on_host a nft "add table inet marks; add set inet marks $1 { type mark; }; add element inet marks $1 { $RANDOM }"
+		grep -q "marks $1" "$changes"
+	}
+	wait_for has_seen_mark before
+	overlay_attach a web late "$former"
+	result=$output
+	HEDDLE_PRUNE=' firewall ' cni_run REPAIR a web late "$former | .prevResult = $result"
+	wait_for has_seen_mark after
+	not grep 'delete element inet heddle internal' "$changes"
+}
+
 # bats test_tags=slow
 @test "the plugin and netd of 2.6.0 work beside this release's" {
 	need_release 2.6.0

@@ -226,7 +226,8 @@ void forward_append_bridge_element(struct owned_elements *ret, const struct nft_
 /* Whether the element of @set is netd's, or other containers may still depend on it: see lan_isolation_remove_bridge_wide(). */
 static bool is_left_to_others(const struct forward_policy *policy, const struct nft_set *set)
 {
-	if (set == &ruleset_internal_bridges && policy->keeps_internal && !policy->internal)
+	if (policy->keeps_internal && !bridge_belongs_in_set(policy, set) &&
+	    (set == &ruleset_internal_bridges || set == &ruleset_separated_icc_bridges))
 		return true;
 	return lan_isolation_applies(policy) &&
 	       (set == &ruleset_separated_bridges || set == &ruleset_internal_bridges ||

@@ -142,8 +142,8 @@ has_no_rules_for() { [[ $(on_host a nft list ruleset) != *"$1"* ]]; }
 }
 
 # netd writes the config after it has closed the bridge, so an engine or the watcher may still have the former one.
-@test "an ADD or a repair with a config from before --internal leaves the bridge closed" {
-	local former='del(.firewall.internal)' changes=$BATS_TEST_TMPDIR/changes result
+@test "an ADD or a repair with a config from before --internal leaves the bridge closed to the outside only" {
+	local former='.firewall = {}' changes=$BATS_TEST_TMPDIR/changes result
 	start_hosts --internal
 	host_background a nft monitor elements >"$changes"
 	has_seen_mark() {
@@ -155,7 +155,7 @@ has_no_rules_for() { [[ $(on_host a nft list ruleset) != *"$1"* ]]; }
 	result=$output
 	HEDDLE_PRUNE=' firewall ' cni_run REPAIR a web late "$former | .prevResult = $result"
 	wait_for has_seen_mark after
-	not grep 'delete element inet heddle internal' "$changes"
+	not grep -E 'delete element inet heddle (internal|shut_own) ' "$changes"
 }
 
 # bats test_tags=slow

@@ -145,9 +145,11 @@ has_no_rules_for() { [[ $(on_host a nft list ruleset) != *"$1"* ]]; }
 @test "an ADD or a repair with a config from before --internal leaves the bridge closed to the outside only" {
 	local former='.firewall = {}' changes=$BATS_TEST_TMPDIR/changes result
 	start_hosts --internal
+	# The monitor would never report a set that appears while it starts.
+	on_host a nft 'table inet marks { set before { type mark; }; set after { type mark; }; }'
 	host_background a nft monitor elements >"$changes"
 	has_seen_mark() {
-		on_host a nft "add table inet marks; add set inet marks $1 { type mark; }; add element inet marks $1 { $RANDOM }"
+		on_host a nft "add element inet marks $1 { $RANDOM }"
 		grep -q "marks $1" "$changes"
 	}
 	wait_for has_seen_mark before

@@ -126,6 +126,8 @@ refused() { [[ $(task_replies "$1" "$2") == ConnectionRefusedError ]] || fail "$
 	lab_of_service
 	plane_task b c4
 	plane_service
+	# The monitor would never report a set that appears while it starts.
+	in_ns a nft 'table inet marks { set started { type mark; }; }'
 	# shellcheck disable=SC2016 # the shell in there is meant
 	background a sh -c 'exec nft monitor elements >"$0"' "$BATS_TEST_TMPDIR/changes"
 	wait_for 30 changes_until started

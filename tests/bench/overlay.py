@@ -3,7 +3,8 @@
 """The measurements of tests/bench/overlay, which says what they are.
 
 first PLUGIN ROUNDS NETWORKS HOST=PID…	in turn on each host and network: ADD, first replies, DEL
-newcomer PLUGIN NETWORKS HOST=PID…	a host's first container in each network, whose others are on the next hosts
+newcomer-samples PLUGIN NETWORKS HOST=PID…	a host's first container in each network, whose others are on the next hosts
+newcomer-ranges HOSTS FILE		the table of several such runs, which are the lines of FILE
 wire ROUNDS ROWS TITLE,PID,PID,CONTAINER,IPv4,IPv6…	between two hosts, the second way by hand
 idle SECONDS PID…			netds
 many COUNT NETD PID BRIDGE		a netd, its host, and the bridge that has so many neighbours
@@ -249,7 +250,7 @@ the news that a host has joined a network spreads in gossip rounds of 100 ms, so
 Its rows are then pulled 75 to 225 ms after the news."""
 
 
-def newcomer(path, networks, *named):
+def newcomer_samples(path, networks, *named):
     places, samples = [n.split("=") for n in named], collections.defaultdict(list)
     networks = networks.split()
     for n, network in enumerate(networks):
@@ -259,11 +260,21 @@ def newcomer(path, networks, *named):
         one_round(host, others, network, f"new-{network}", samples)
         for each in (host, *others):
             each.end()
-    print(f"The run had {len(places)} hosts and {len(networks)} networks. Each network already had containers on {len(at) - 1} other hosts. "
-          "Times are in ms.\n")
+    print(json.dumps(samples))
+
+
+def newcomer_ranges(host_count: str, file: str) -> None:
+    """Print the lowest and the highest value that each percentile has in the runs."""
+    with open(file, encoding="utf-8") as f:
+        runs = [json.loads(line) for line in f]
+    others = min(OTHERS, int(host_count) - 1)
+    print(f"Each of {len(runs)} runs had a new cluster of {host_count} hosts and {len(runs[0]['ADD'])} networks. "
+          f"Each network already had containers on {others} other hosts.\n"
+          "A cell has the lowest and the highest result of the runs, in ms.\n")
     table("", "p50", "p90", "p99", "maximum")
     for title, key in (("ADD returns", "ADD"), ("all other hosts have had a reply, counted from the end of ADD", "late")):
-        row(title, [1000 * percentile(samples[key], p) for p in (50, 90, 99, 100)], "{:.1f}")
+        results = [[1000 * percentile(samples[key], p) for samples in runs] for p in (50, 90, 99, 100)]
+        row(title, [f"{min(times):.1f} to {max(times):.1f}" for times in results], "{}")
     print(NEWCOMER_NOTE)
 
 
@@ -637,6 +648,6 @@ def merge(page, file):
 
 if __name__ == "__main__":
     commands = {
-        "first": first, "newcomer": newcomer, "wire": wire, "idle": idle, "many": many, "beside": beside, "fill": fill, "turns": turns, "merge": merge,
-        "agent": agent, "probe": probe}
+        "first": first, "newcomer-samples": newcomer_samples, "newcomer-ranges": newcomer_ranges, "wire": wire, "idle": idle, "many": many,
+        "beside": beside, "fill": fill, "turns": turns, "merge": merge, "agent": agent, "probe": probe}
     commands[sys.argv[1]](*sys.argv[2:])

@@ -225,10 +225,12 @@ With Docker 28 and later, a prune does not change the ports of a container that 
 exists. With an earlier Docker, such a container can conflict with its own port at the next boot, and stay down. Start it with *docker start*.
 
 If a hand-written conflist names no _gateway_ for its subnet, dockerd would route the container through docker_gwbridge. heddle prevents that under an egress
-allow-list, and for a container with published ports under either list. heddle then sets the conflist's default route, if there is one, but Docker's resolver
-forwards no queries to a name server on the host's loopback address. The container gets no default route
-if dockerd allocates its published ports, as it does without _ports=heddle_. In both cases, add the _gateway_ and restart the container.
-*Unless the conflist has DNS, queries can then pass an egress list*; see below.
+allow-list, and for a container with published ports under either list. heddle then sets the conflist's default route, if there is one. That has two limits:
+
+- Docker's resolver forwards no queries to a name server on the host's loopback address.
+- The container gets no default route if dockerd allocates its published ports, as it does without _ports=heddle_.
+
+To remove these limits, add the _gateway_ and restart the container. *Unless the conflist has DNS, queries can then pass an egress list*; see below.
 
 A container that already has a spare on a device with another name cannot be restricted while it runs. *heddle network update* refuses the network's first allow-list and *--internal*,
 and names the container to stop. If the update comes from another node of the cluster, it succeeds, and *the container stays open until you restart it*.

@@ -48,8 +48,8 @@ protection of 127.0.0.0/8, anti-spoofing and NetworkPolicies come first, and the
 _network: routes_, masquerading and the mark for other nodes' connections return within ten seconds. A *heddle-repair*(8) on the same node
 does not conflict with the agent. The agent does not restore:
 
-- the rules of pods that 2.7.0 or an earlier release has started, or whose repair has run its plugins. _HeddleReady_ names those that have lost them. Delete these pods, or run
-  *heddle repair* from the static archive on the node;
+- the rules of pods that the plugins of 2.7.0 or earlier have started or last repaired. _HeddleReady_ names those that have lost them. Delete these pods, or run
+  *heddle repair* from this release's static archive on the node;
 - the rules of plugins that others have appended to the conflist;
 - the routing of replies by their uplink (*heddle-portmap*(8)), unless a plugin has set it up before, because the agent cannot write sysctls;
 - the accept rule in iptables, because the image has no *iptables* program.

@@ -227,7 +227,7 @@ exists. With an earlier Docker, such a container can conflict with its own port 
 If a hand-written conflist names no _gateway_ for its subnet, dockerd would route the container through docker_gwbridge. heddle prevents that under an egress
 allow-list, and for a container with published ports under either list. heddle then sets the conflist's default route, if there is one. That has two limits:
 
-- Docker's resolver forwards no queries to a name server on the host's loopback address.
+- With Docker 26 and later, Docker's resolver forwards no queries to a name server on the host's loopback address.
 - The container gets no default route if dockerd allocates its published ports, as it does without _ports=heddle_.
 
 To remove these limits, add the _gateway_ and restart the container. *Unless the conflist has DNS, queries can then pass an egress list*; see below.
@@ -245,7 +245,7 @@ These ways remain open:
 - After *docker network prune* has removed docker_gwbridge, _inet heddle-spare-guard_ of a running container may have the wrong subnet. When the container leaves the last of
   Docker's own bridges, its new spare is then open until *heddle-docker --watch* has handled that event.
 - If a hand-written conflist has a _gateway_ but no DNS, there is no _inet heddle-dns-guard_. Docker's resolver then forwards any query to a name server on the
-  host's loopback address.
+  host's loopback address. Docker 20.10 does so without a _gateway_ too.
 - When a container leaves an open network of Docker's own drivers, its DNS queries can leave until *heddle-docker --watch* has handled that event.
 - A query that the container sends while *docker network disconnect* removes it from a network with an allow-list can reach the host's name servers.
 - On a network with _dns-servers_ and no allow-list, the first queries after a connect, or after a start with Docker 27 and earlier, can reach the host's name servers.

@@ -148,8 +148,12 @@ has_no_default_route() { [[ -z $(at "$1" ip route show default) ]]; }
 	listen b 80 81
 	wait_for connects job "$(host_ip b)" 80
 	not connects job "$(host_ip b)" 81
-	# dockerd would forward the query from the host's namespace, past the list.
-	not resolves job leak.example 192.0.2.1
+	# dockerd would forward the query from the host's namespace, past the list.  Docker 20.10 always does, as heddle-docker(8) warns.
+	if (($(docker_major a) >= 26)); then
+		not resolves job leak.example 192.0.2.1
+	else
+		wait_for resolves job leak.example 192.0.2.1
+	fi
 
 	# It has none if dockerd allocates the container's ports.
 	on_host a sed -i 's/}]}$/}, {"type": "portmap", "capabilities": {"portMappings": true}}]}/' /etc/cni/net.d/manual.conflist

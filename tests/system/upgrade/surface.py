@@ -43,7 +43,10 @@ def list_flags(top, program, *words, parent_help=None):
     text, name = result.stdout + result.stderr, " ".join([pathlib.Path(program).name, *words])
     found = {name}
     for line in re.findall(r"^ {2,6}(-\S.*?)(?: {2,}|$)", text, re.M):
-        found |= {f"{name} {flag}{value}" for flag, value in re.findall(r"(?:^|, )(--?[\w?-]+)(\[?=)?", line)}
+        for flag, value in re.findall(r"(?:^|, )(--?[\w?-]+)(\[?=)?", line):
+            found.add(f"{name} {flag}{value}")
+            if value == "[=":  # the value is optional, so the bare flag works too
+                found.add(f"{name} {flag}")
     if text == parent_help:  # netd has one help for all its commands
         return found
     listing = "".join(re.findall(r"Commands:\n((?:  .*\n)+)", text))

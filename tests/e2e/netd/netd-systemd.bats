@@ -468,6 +468,7 @@ serve() { on_machine a ip netns exec "$1" timeout 1800 socat TCP-LISTEN:80,fork,
 }
 
 @test "a flush is repaired after netd has been stopped" {
+	local fix
 	host_start b
 	unit start
 	on_machine a heddle network create --subnet 10.50.0.0/24 lan
@@ -482,11 +483,15 @@ serve() { on_machine a ip netns exec "$1" timeout 1800 socat TCP-LISTEN:80,fork,
 	wait_for not says_hello 10.50.0.9:80
 
 	# The control: without the watcher, a flush opens the unpublished port.  doctor's fix closes it.
+	# Doctor reads WantedBy, which lists only the targets that systemd has loaded, and this machine has booted to basic.target.
+	on_machine a systemctl mask --runtime getty.target systemd-logind.service
+	on_machine a systemctl start multi-user.target
 	on_machine a systemctl enable heddle-repair
 	on_machine a systemctl stop heddle-repair
 	on_machine a nft flush ruleset
 	wait_for says_hello 10.50.0.9:80
-	on_machine a sh -c "$(on_machine a heddle doctor --json | jq -r '.[] | select(.check == "units") | .mend')"
+	fix=$(on_machine a heddle doctor --json | jq -er '.[] | select(.check == "units") | .mend')
+	on_machine a sh -ec "$fix"
 	wait_for not says_hello 10.50.0.9:80
 }
 

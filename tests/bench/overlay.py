@@ -247,7 +247,7 @@ OTHERS = 4  # hosts that have a container in the newcomer's network
 NEWCOMER_NOTE = """
 The likely cause of a slowest round of several hundred ms is that the benchmark attaches the other hosts just before the measured one. Above 17 nodes,
 the news that a host has joined a network spreads in gossip rounds of 100 ms, so ADD may not yet know the latest member, and does not wait for it.
-Its rows are then pulled 75 to 225 ms after the news."""
+Its rows are then pulled 75 to 225 ms after the news. A round can also take several seconds, for a reason that is not known."""
 
 
 def newcomer_samples(path, networks, *named):

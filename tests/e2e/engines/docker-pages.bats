@@ -67,4 +67,8 @@ serves_hello() { [[ $(on_host b curl -s --noproxy '*' --max-time 5 "http://$1:80
 	for family in -4 -6; do compose a shop exec -T web ping "$family" -c 1 -W 10 app; done
 	wait_for serves_hello "$(host_ip a)"
 	wait_for serves_hello "[$(host_ip6 a)]"
+	# Only these commands make Compose read the network back from dockerd.
+	compose a shop up --detach
+	compose a shop down --timeout 0
+	not docker_has a shop_default
 }

@@ -245,7 +245,7 @@ These ways remain open:
 - After *docker network prune* has removed docker_gwbridge, _inet heddle-spare-guard_ of a running container may have the wrong subnet. When the container leaves the last of
   Docker's own bridges, its new spare is then open until *heddle-docker --watch* has handled that event.
 - If a hand-written conflist has a _gateway_ but no DNS, there is no _inet heddle-dns-guard_. Docker's resolver then forwards any query to a name server on the
-  host's loopback address. Docker 20.10 does so without a _gateway_ too.
+  host's loopback address. Docker before 26 can do so without a _gateway_ too.
 - When a container leaves an open network of Docker's own drivers, its DNS queries can leave until *heddle-docker --watch* has handled that event.
 - A query that the container sends while *docker network disconnect* removes it from a network with an allow-list can reach the host's name servers.
 - On a network with _dns-servers_ and no allow-list, the first queries after a connect, or after a start with Docker 27 and earlier, can reach the host's name servers.

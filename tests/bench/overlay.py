@@ -560,7 +560,7 @@ def many(count, netd, pid, bridge):
     table("", "")
     row("PSS, MiB", [memory[0]], "{:.1f}")
     row("another program deletes all neighbour entries, s", [flushed - begin], "{:.2f}")
-    row("netd restores them, s", [done - flushed], "{:.2f}")
+    row("from then until netd has restored them, s", [done - flushed], "{:.2f}")
     row("netd's CPU time for the repair, s", [cpu_s(netd) - cpu], "{:.2f}")
 
 

@@ -103,7 +103,7 @@ task() {
 	run heddle a doctor
 	[[ $status -ne 0 && $output == *"dropped between this host and node b"*"accept UDP port 4789 on heddle-wg0 and heddle-wg1"* ]]
 	on_host a ip6tables-nft -A OUTPUT -o heddle-wg+ -p udp --dport 4789 -j ACCEPT
-	has_switched a
+	wait_for has_switched a # if probes were lost meanwhile, the fault lasts until the next one
 	wait_for echoes secret "$port" on_host outside
 	on_host a ip6tables-nft -P OUTPUT ACCEPT
 

@@ -885,13 +885,17 @@ datagram_service() {
 
 # Anybody can forge such an error.  It must not stop the datagrams for the tasks of other nodes.
 event_tiny_path_to_other() {
-	local held="the path to node c carries services' packets of only 950 bytes"
+	local learned held
 	machines x
 	cable x eth0 outside 198.18.7.2/24
 	gateway x outside 198.18.7.1/24
 	datagram_service b 8443
 	wait_for echoes_datagram x "${OWN[a]}:8443" 1422
 	learns_mtu a c 1000
+	# Some kernels raise a learned MTU to 1280.
+	learned=$(on_host a ip route get "${OWN[c]}" | grep -oP 'mtu (lock )?\K[0-9]+')
+	((learned == 1000 || learned == 1280))
+	held="the path to node c carries services' packets of only $((learned - 50)) bytes"
 	wait_for has_chain a heddle_services vip-segments
 	settle a b c
 	check transfer echoes_datagram x "${OWN[a]}:8443" 1422

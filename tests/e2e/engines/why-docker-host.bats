@@ -127,6 +127,8 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 	listen web 80
 	listen lan 90
 	network_new a inner --ipam-driver heddle --subnet 172.20.0.0/24 --gateway 172.20.0.254
+	# dockerd does not tell the driver the name, so the network reaches heddle's files only after the command has returned.
+	wait_for heddle a network inspect inner >/dev/null
 	says web "$LAN:90" "$overlap"
 	says "$LAN" :8080 "$overlap"
 	output=$(findings routes) || :

@@ -7,7 +7,7 @@ heddle-kubernetes - node agent of the Kubernetes pod network
 # DESCRIPTION
 
 The agent runs in heddle's DaemonSet; _/usr/share/doc/heddle/kubernetes.md_ has the setup. _build/dist/heddle.yaml_ names the image of one
-build, such as _heddle:2.7.0_5.g1b3e46a_. _kubernetes/heddle.yaml_ names the release, which is the image's second tag.
+build, such as _heddle:2.8.0_5.g1b3e46a_. _kubernetes/heddle.yaml_ names the release, which is the image's second tag.
 
 With _network: routes_, each node has a bridge for its _podCIDR_ and a route to every other node's. While a route is missing, heddle's pod is
 not ready and names the Node, but other pods still start.

@@ -130,7 +130,7 @@ has metric 1, because *docker network connect* to one of Docker's own bridges fa
 
 If docker_gwbridge does not exist, heddle creates it with a free subnet from its own pools, so Docker's 172.18.0.0/16 stays available. An
 existing one is not changed. If it is missing at boot, when dockerd's API is not up yet, dockerd creates it from its own pools. Docker 28
-then logs "Failed to send unsolicited ARP" for each spare, which is harmless.
+logs "Failed to send unsolicited ARP" for each spare, which is harmless.
 
 Interface names
 	The spare is _eth1_, so a second network is _eth2_. If a program needs a name, set _container_iface_prefix_; Docker ignores _interface_name_

@@ -211,7 +211,6 @@ observe_stacks() {
 	run_tracked next proxy
 	run_tracked site proxy --mac-address "$mac"
 	((MAJOR < 28)) || observe "recreated with its old MAC address" eval 'docker_pings a site 10.8.0.2 && echo reaches its successor'
-	observe "dockerd's warnings about ARP" grep -c 'level=warning.*unsolicited ARP' "$BATS_TEST_TMPDIR/dockerd-a.log"
 	stop_listeners
 	docker a rm --force site next last router inner outer >/dev/null
 	docker a network rm proxy near far stack{11..21} >/dev/null

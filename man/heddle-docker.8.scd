@@ -129,7 +129,7 @@ address on the heddle network. The spare cannot be deleted, because *docker stat
 has metric 1, because *docker network connect* to one of Docker's own bridges fails if a route with metric 0 exists.
 
 If docker_gwbridge does not exist, heddle creates it with a free subnet from its own pools, so Docker's 172.18.0.0/16 stays available. An
-existing one is not changed. If it is missing at boot, when dockerd's API is not up yet, dockerd creates it from its own pools. Docker 28
+existing one is not changed. The subnet comes from dockerd's pools if you have set _default-address-pools_, or if the network is missing at boot. Docker 28
 logs "Failed to send unsolicited ARP" for each spare, which is harmless.
 
 Interface names

@@ -152,11 +152,13 @@ static int gwbridge_check_unused(struct err *e)
 /* Return: docker_gwbridge_make_request()'s @request as command-line options, owned by the caller. */
 static char *gwbridge_format_options(const json_t *request)
 {
+	const char *subnet = docker_gwbridge_get_subnet(request);
 	const json_t *value;
 	char text[1024] = "";
 	const char *key;
 
-	text_append(text, sizeof(text), "\n", "--subnet=%s", docker_gwbridge_get_subnet(request));
+	if (*subnet)
+		text_append(text, sizeof(text), "\n", "--subnet=%s", subnet);
 	json_object_foreach(json_object_get(request, "Options"), key, value)
 		text_append(text, sizeof(text), "\n", "--opt=%s=%s", key, json_string_value(value));
 

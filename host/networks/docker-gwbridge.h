@@ -4,7 +4,8 @@
  *
  * dockerd creates it for the first container whose networks have no gateway, on the next subnet of
  * its own pools.  That is usually 172.18.0.0/16, which many Compose files ask for, so heddle creates
- * the network with a subnet from its own pools.  An existing docker_gwbridge is never changed.
+ * the network with a subnet from its own pools, unless the administrator has given dockerd other pools.
+ * An existing docker_gwbridge is never changed.
  *
  * Source: moby, libnetwork/default_gateway_linux.go.
  */
@@ -25,7 +26,7 @@ struct host_conf;
  */
 int docker_gwbridge_make_request(const struct host_conf *host_conf, json_t **ret, struct err *e);
 
-/* The subnet in such a @request, borrowed. */
+/* The subnet in such a @request, borrowed; "" if dockerd is to choose it. */
 const char *docker_gwbridge_get_subnet(const json_t *request);
 
 /* End its reservation, once dockerd has created the network or refused it. */

@@ -175,6 +175,8 @@ A default host address
 	dockerd does not know a heddle network's _host_binding_ipv4_, and would reserve a port on all addresses. So heddle allocates the ports
 	of a container with *-p 8080:80* as with _ports=heddle_, and others can use the same port at other addresses. Docker still allocates the
 	ports, and shows them at 0.0.0.0, if it chooses all their numbers, if the network lists exposed ports, or with _ports=docker_.
+	A network without the option has that of the driver _bridge_ in dockerd's _default-network-opts_, from each container's next start.
+	*docker ps* shows 0.0.0.0 if docker_gwbridge is older than that setting, and no port if it has another address.
 
 Relayed clients
 	While the relay is off (*heddle-portmap*(8)), its clients are refused at once, and fall back to IPv4.

@@ -3,19 +3,151 @@
 #include "drivers/docker/host-binding.h"
 
 #include <errno.h>
+#include <net/if.h>
 #include <netinet/in.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "host/attachments/published-ports.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
+#include "lib/base/engine-bridges.h"
+#include "lib/base/err.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/port-mapping.h"
+#include "lib/docker/dockerd-store.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
+#define HOST_BINDING "com.docker.network.bridge.host_binding_ipv4"
+#define BRIDGE_NAME  "com.docker.network.bridge.name"
+
+/* Return: unset for all addresses. */
+static struct ip_addr parse_binding(const char *text)
+{
+	struct ip_addr ip;
+
+	if (ip_parse(text, &ip) < 0 || ip_is_unspecified(&ip))
+		return (struct ip_addr){ 0 };
+	return ip;
+}
+
+/* Return: unset if @net has the option itself, even as 0.0.0.0. */
+static struct ip_addr get_address_of_dockerd(const struct network *net)
+{
+	const struct ip_addr own = driver_options_get(net).default_host_ip;
+	AUTO_JSON json_t *defaults = NULL;
+	AUTO_FREE char *flag = NULL;
+
+	if (ip_is_set(&own) || network_pairs_get(&net->options, HOST_BINDING))
+		return (struct ip_addr){ 0 };
+	flag = dockerd_process_get_prefixed_flag("default-network-opt", "bridge=" HOST_BINDING "=");
+	(void)dockerd_process_get_setting("default-network-opts", &defaults, NULL);
+
+	return parse_binding(flag ?: json_text(json_object_get(defaults, "bridge"), HOST_BINDING));
+}
+
 struct ip_addr host_binding_get_address(const struct network *net)
 {
-	return driver_options_get(net).default_host_ip;
+	const struct ip_addr own = driver_options_get(net).default_host_ip;
+
+	if (ip_is_set(&own))
+		return own;
+	return get_address_of_dockerd(net);
+}
+
+void host_binding_apply_to_ports(const struct network *net, struct port_spec *ports, size_t n)
+{
+	const struct ip_addr address = get_address_of_dockerd(net);
+
+	for (struct port_spec *p = ports; p < ports + n; p++)
+		if (!ip_is_set(&p->host_ip))
+			p->host_ip = address;
+}
+
+static const struct port_spec *find_port_without_address(const struct port_spec *ports, size_t n)
+{
+	for (const struct port_spec *p = ports; p < ports + n; p++)
+		if (!ip_is_set(&p->host_ip))
+			return p;
+
+	return NULL;
+}
+
+/* dockerd's reservations do not tell "-p 80:80" from "-p 0.0.0.0:81:80". */
+static bool mixes_default_and_wildcard(const struct port_spec *ports, size_t n)
+{
+	for (const struct port_spec *p = ports; p < ports + n; p++) {
+		if (!ip_is_set(&p->host_ip) || !ip_is_unspecified(&p->host_ip))
+			continue;
+		for (const struct port_spec *q = ports; q < ports + n; q++)
+			if (!ip_is_set(&q->host_ip) && q->container_port == p->container_port)
+				return true;
+	}
+
+	return false;
+}
+
+bool host_binding_forbids_spare(const struct network *net, const struct port_spec *ports, size_t n)
+{
+	const struct ip_addr address = get_address_of_dockerd(net);
+	AUTO(engine_network_list_freep) struct engine_network_list *networks = NULL;
+
+	if (!ip_is_set(&address) || !find_port_without_address(ports, n))
+		return false;
+	if (mixes_default_and_wildcard(ports, n))
+		return true;
+	networks = dockerd_store_read_networks();
+	engine_network_foreach(networks, network) {
+		const struct ip_addr has = parse_binding(json_text(network->options, HOST_BINDING));
+		const char *device = json_text(network->options, BRIDGE_NAME);
+
+		if (strcmp(network->name, DOCKER_GWBRIDGE) == 0 && !ip_equal(&has, &address) &&
+		    (ip_is_set(&has) || strcmp(device, DOCKER_GWBRIDGE) != 0))
+			return true;
+	}
+
+	return false;
+}
+
+/* dockerd's store may also list a removed docker_gwbridge, so each one must have an address. */
+static bool has_bound_gwbridge(void)
+{
+	AUTO(engine_network_list_freep)
+	struct engine_network_list *networks = dockerd_store_read_networks();
+	bool is_found = false;
+
+	engine_network_foreach(networks, network) {
+		const struct ip_addr has = parse_binding(json_text(network->options, HOST_BINDING));
+
+		if (strcmp(network->name, DOCKER_GWBRIDGE) != 0)
+			continue;
+		if (!ip_is_set(&has))
+			return false;
+		is_found |= if_nametoindex(json_text(network->options, BRIDGE_NAME)) > 0;
+	}
+
+	return is_found;
+}
+
+int host_binding_check_gwbridge(const struct network *net, const struct port_spec *ports, size_t n,
+				struct err *e)
+{
+	const struct port_spec *port = find_port_without_address(ports, n);
+	const struct ip_addr address = host_binding_get_address(net);
+	char text[IP_STRLEN];
+
+	if (!port || !ip_is_set(&address) || has_bound_gwbridge())
+		return 0;
+	ip_str(&address, text);
+
+	return err_msg(e, EPERM,
+		       "the container's ports need " DOCKER_GWBRIDGE ", which would open port %u at "
+		       "all addresses, although host_binding_ipv4 is %s: write that address into "
+		       "the port, as in -p %s:%u:%u",
+		       port->container_port, text, text, port->host_port ?: port->container_port,
+		       port->container_port);
 }
 
 /* @ip: unset for any IPv4 address.  With SO_REUSEADDR, closed TCP connections do not count. */
@@ -40,7 +172,7 @@ static bool has_socket_at(struct ip_addr ip, uint8_t proto, uint16_t port)
 bool host_binding_needs_direct_ports(const struct network *net, const struct port_spec *ports,
 				     size_t n)
 {
-	const struct ip_addr address = host_binding_get_address(net);
+	const struct ip_addr address = driver_options_get(net).default_host_ip;
 	bool needs = false;
 
 	if (!ip_is_set(&address) || ip_is_unspecified(&address) ||

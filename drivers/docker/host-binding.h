@@ -5,6 +5,9 @@
  * dockerd does not know the option, so on docker_gwbridge it would reserve a port on all of the
  * host's addresses.  heddle therefore allocates such a container's ports itself, as with
  * -o ports=heddle.  The container's further networks do the same, each with its own default address.
+ *
+ * A network without the option takes it from dockerd's default-network-opts.  docker_gwbridge has that
+ * address only if it was created through the API after the setting, so heddle narrows its own DNAT.
  */
 #ifndef DOCKER_HOST_BINDING_H
 #define DOCKER_HOST_BINDING_H
@@ -15,11 +18,22 @@
 
 #include "lib/base/ip.h"
 
+struct err;
 struct network;
 struct port_spec;
 
 /* The default host address of a network's ports; unset: all addresses. */
 struct ip_addr host_binding_get_address(const struct network *net);
+
+/* Give dockerd's default to those of the @n @ports that have no address, unless @net has its own. */
+void host_binding_apply_to_ports(const struct network *net, struct port_spec *ports, size_t n);
+
+/* Whether dockerd's default cannot hold with a spare, as when docker_gwbridge has another address, or its device another name. */
+bool host_binding_forbids_spare(const struct network *net, const struct port_spec *ports, size_t n);
+
+/* For ports that only docker_gwbridge serves.  Return: 0; -EPERM if it would open one at all addresses despite a default. */
+int host_binding_check_gwbridge(const struct network *net, const struct port_spec *ports, size_t n,
+				struct err *e);
 
 /*
  * Whether heddle should allocate a container's @n ports: one has a fixed number, and gets its

@@ -116,6 +116,11 @@ bool dockerd_process_is_sandbox_key(const char *path)
 
 char *dockerd_process_get_flag(const char *name)
 {
+	return dockerd_process_get_prefixed_flag(name, "");
+}
+
+char *dockerd_process_get_prefixed_flag(const char *name, const char *prefix)
+{
 	AUTO_FD int process = open_process();
 	const size_t n = 2 + strlen(name);
 	AUTO_FREE char *args = NULL;
@@ -127,8 +132,9 @@ char *dockerd_process_get_flag(const char *name)
 				      PROC_FILE_MAX, &len);
 	for (const char *at = args; args && at < args + len; at += strlen(at) + 1)
 		if (strncmp(at, "--", 2) == 0 && strncmp(at + 2, name, n - 2) == 0 &&
-		    (at[n] == '=' || !at[n]) && at + n + 1 < args + len)
-			value = at + n + 1;
+		    (at[n] == '=' || !at[n]) && at + n + 1 < args + len &&
+		    strncmp(at + n + 1, prefix, strlen(prefix)) == 0)
+			value = at + n + 1 + strlen(prefix);
 
 	return value ? xstrdup(value) : NULL;
 }

@@ -43,6 +43,9 @@ bool dockerd_process_exists(void);
 /* Return: the value of dockerd's last "--@name VALUE" or "--@name=VALUE", owned by the caller; or NULL. */
 char *dockerd_process_get_flag(const char *name);
 
+/* The same for a flag that may be repeated: what follows @prefix in the last VALUE that begins with it. */
+char *dockerd_process_get_prefixed_flag(const char *name, const char *prefix);
+
 /**
  * dockerd_process_parse_config() - parse the text of a daemon.json
  * @text: @len bytes and a NUL; may be modified

@@ -38,15 +38,6 @@ static bool is_on_heddle_network(const struct doctor *d, const struct engine_con
 	return false;
 }
 
-/* The list "all" and the mode "audit" block nothing. */
-static bool is_restriction(const char *key, const char *value)
-{
-	if (strncmp(key, "allow-", strlen("allow-")) != 0)
-		return false;
-
-	return strcmp(value, "all") != 0 && strcmp(value, "audit") != 0;
-}
-
 static void check_endpoint(struct doctor *d, const char *container,
 			   const struct engine_endpoint *endpoint)
 {
@@ -62,11 +53,7 @@ static void check_endpoint(struct doctor *d, const char *container,
 		if (strncmp(key, DOCKER_ENDPOINT_OPTION, strlen(DOCKER_ENDPOINT_OPTION)) == 0 ||
 		    docker_option_check_applied(net, key, value, NULL) == 0)
 			continue;
-		if (is_restriction(key, value))
-			doctor_report_as(d, "allow-lists", CAUSE_CONTAINER_LIST_IGNORED, container,
-					 key, value, net->name);
-		else
-			doctor_report(d, CAUSE_CONTAINER_OPTION_IGNORED, container, key, value,
+		doctor_report(d, CAUSE_CONTAINER_OPTION_IGNORED, container, key, value,
 				      net->name);
 	}
 }

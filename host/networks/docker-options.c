@@ -7,6 +7,7 @@
 
 #include "host/networks/docker-mirror.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/text.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
@@ -82,4 +83,27 @@ int docker_option_check_applied(const struct network *net, const char *key, cons
 		return check_entry_option(net, key, value, e);
 
 	return check_driver_option(net, key, value, e);
+}
+
+int docker_option_check_container_lists(const struct network *net, json_t *options, struct err *e)
+{
+	const char *key;
+	json_t *item;
+
+	json_object_foreach(options, key, item) {
+		const char *value = json_text(options, key);
+
+		/* The list "all" and the mode "audit" block nothing. */
+		if (strncmp(key, "allow-", strlen("allow-")) != 0 || strcmp(value, "all") == 0 ||
+		    strcmp(value, "audit") == 0 ||
+		    docker_option_check_applied(net, key, value, NULL) == 0)
+			continue;
+		return err_msg(e, EINVAL,
+			       "%.40s restricts a whole network, and cannot be given to one container "
+			       "on %s: in Compose, move it from the service to driver_opts under the "
+			       "top-level `networks`; or give the container a network of its own",
+			       key, net->name);
+	}
+
+	return 0;
 }

@@ -8,6 +8,7 @@
 #ifndef NETWORKS_DOCKER_OPTIONS_H
 #define NETWORKS_DOCKER_OPTIONS_H
 
+#include <jansson.h>
 #include <stdbool.h>
 
 struct err;
@@ -26,5 +27,8 @@ bool docker_option_is_family_switch(const char *key, const char *value);
  */
 int docker_option_check_applied(const struct network *net, const char *key, const char *value,
 				struct err *e);
+
+/* Check the driver @options of a container's endpoint.  Return: 0; -EINVAL if one is an allow-list that @net lacks. */
+int docker_option_check_container_lists(const struct network *net, json_t *options, struct err *e);
 
 #endif

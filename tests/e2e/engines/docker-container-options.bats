@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# docker-container-options - doctor names the options of a network that were given to one Docker container
+# docker-container-options - options that were given to one Docker container
 #
-# covers: cli/doctor/container-options.*
+# covers: cli/doctor/container-options.* host/networks/docker-options.*
 
 # shellcheck disable=SC2154 # set by the library
 load ../../lib/cluster
@@ -21,7 +21,7 @@ teardown() { docker_teardown; hosts_teardown; }
 
 doctor_passes() { heddle a doctor >/dev/null; }
 
-@test "an ignored list fails doctor until the network has it, and other options get a note" {
+@test "a list is refused until the network has it, and other options get a note" {
 	run_on a slow name=jobs,driver-opt=egress_rate=1mbit,driver-opt=mut=1400,driver-opt=allow-ingress=all,driver-opt=allow-mode=audit
 	run_on a tuned name=jobs,driver-opt=com.docker.network.endpoint.sysctls=net.ipv4.conf.IFNAME.log_martians=1
 	run_on a theirs name=bridge,driver-opt=allow-egress=none
@@ -30,12 +30,13 @@ doctor_passes() { heddle a doctor >/dev/null; }
 	[[ $output == *"egress_rate=1mbit of Docker's container slow has no effect"* && $output == *mut=1400* ]] || fail "$output"
 	[[ $output != *tuned* && $output != *theirs* ]] || fail "$output"
 
-	run_tracked job name=jobs,driver-opt=allow-egress=none
+	docker_refused a 'allow-egress restricts a whole network' run --rm --network name=jobs,driver-opt=allow-egress=none bb true
 	listen b 80
-	wait_for connects job "$(host_ip b)" 80
-	fails_with "allow-egress=none of Docker's container job is not in force" heddle a doctor
+	track slow
+	wait_for connects slow "$(host_ip b)" 80
 
 	heddle a network update -o allow-egress=none jobs
+	run_tracked job name=jobs,driver-opt=allow-egress=none
 	not connects job "$(host_ip b)" 80
 	wait_for doctor_passes
 }

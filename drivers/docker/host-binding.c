@@ -33,14 +33,14 @@ static struct ip_addr parse_binding(const char *text)
 	return ip;
 }
 
-/* Return: unset if @net has the option itself, even as 0.0.0.0. */
+/* Return: unset if @net has its own. */
 static struct ip_addr get_address_of_dockerd(const struct network *net)
 {
 	const struct ip_addr own = driver_options_get(net).default_host_ip;
 	AUTO_JSON json_t *defaults = NULL;
 	AUTO_FREE char *flag = NULL;
 
-	if (ip_is_set(&own) || network_pairs_get(&net->options, HOST_BINDING))
+	if (ip_is_set(&own))
 		return (struct ip_addr){ 0 };
 	flag = dockerd_process_get_prefixed_flag("default-network-opt", "bridge=" HOST_BINDING "=");
 	(void)dockerd_process_get_setting("default-network-opts", &defaults, NULL);
@@ -143,7 +143,8 @@ int host_binding_check_gwbridge(const struct network *net, const struct port_spe
 	ip_str(&address, text);
 
 	return err_msg(e, EPERM,
-		       "the container's ports need " DOCKER_GWBRIDGE ", which would open port %u at "
+		       "the container's ports need " DOCKER_GWBRIDGE
+		       ", which would open port %u at "
 		       "all addresses, although host_binding_ipv4 is %s: write that address into "
 		       "the port, as in -p %s:%u:%u",
 		       port->container_port, text, text, port->host_port ?: port->container_port,

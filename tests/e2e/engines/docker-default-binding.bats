@@ -22,7 +22,7 @@ is_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $HOST 
 	docker_host a
 	network_new a plain
 	network_new a direct -o ports=heddle
-	docker a network create -d heddle -o $BINDING=0.0.0.0 open
+	docker a network create -d heddle -o $BINDING=$HOST open
 	docker a run --rm --network plain -p 80 bb true
 	dockerd_stop a
 	on_host a tee /run/daemon.json <<<"{\"default-network-opts\": {\"bridge\": {\"$BINDING\": \"127.0.0.1\"}}}"

@@ -10,6 +10,7 @@
 #include "host/engines/engine.h"
 #include "host/networks/ownership.h"
 #include "host/networks/store.h"
+#include "host/networks/docker-options.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
@@ -73,7 +74,7 @@ static json_t *format_endpoint_config(const struct endpoint_spec *spec)
 		json_object_set_new(config, "MacAddress", json_string(spec->mac));
 	if (spec->ifname)
 		json_object_set_new(config, "DriverOpts",
-				    json_pack("{s:s}", DOCKER_IFNAME_OPTION, spec->ifname));
+				    json_pack("{s:s}", DOCKER_OPTION_IFNAME, spec->ifname));
 	for (size_t i = 0; i < spec->aliases.count; i++)
 		json_array_append_new(aliases, json_string(spec->aliases.items[i]));
 

@@ -10,8 +10,6 @@
 #include <stdbool.h>
 
 /* The driver option that names the interface in the container. */
-#define DOCKER_IFNAME_OPTION "com.docker.network.endpoint.ifname"
-
 struct endpoint_spec;
 struct err;
 struct store;

@@ -14,6 +14,7 @@
 #include "host/attachments/endpoint-spec.h"
 #include "host/networks/docker-id-map.h"
 #include "host/networks/store.h"
+#include "host/networks/docker-options.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/strlist.h"
@@ -22,11 +23,11 @@
 
 static int parse_driver_opt(const struct command_option *o, const char *text, struct err *e)
 {
-	static const char ifname[] = DOCKER_IFNAME_OPTION "=";
+	static const char ifname[] = DOCKER_OPTION_IFNAME "=";
 
 	if (strncmp(text, ifname, strlen(ifname)) != 0)
 		return err_msg(e, EINVAL, "driver-opt %.128s: only %s is supported", text,
-			       DOCKER_IFNAME_OPTION);
+			       DOCKER_OPTION_IFNAME);
 
 	return endpoint_spec_set_option(o->dest, "ifname", text + strlen(ifname), e);
 }
@@ -103,7 +104,7 @@ int command_network_connect(const struct host_conf *host_conf, struct command_li
 		  "Additional DNS name in the network (needs DNS enabled); may be repeated",
 		  .parse = endpoint_spec_parse_option, .dest = &spec },
 		{ "driver-opt", 0, "KEY=VALUE",
-		  DOCKER_IFNAME_OPTION "=NAME: the interface in the container",
+		  DOCKER_OPTION_IFNAME "=NAME: the interface in the container",
 		  .parse = parse_driver_opt, .dest = &spec },
 		{ "gw-priority", 0, "NUMBER", "Refused unless 0", .text = &priority },
 		{ "ip", 0, "ADDRESS", "IPv4 address", .parse = endpoint_spec_parse_option,

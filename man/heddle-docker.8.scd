@@ -133,8 +133,8 @@ existing one is not changed. The subnet comes from dockerd's pools if you have s
 logs "Failed to send unsolicited ARP" for each spare, which is harmless.
 
 Interface names
-	The spare is _eth1_, so a second network is _eth2_. If a program needs a name, set _container_iface_prefix_; Docker ignores _interface_name_
-	for all but its own drivers. On the host, extend filters for _veth.\*_ to heddle's names, which begin with _hv_.
+	The spare is _eth1_, so a second network is _eth2_. If a program needs a name, set _interface_name_, or before Docker 29.8
+	_container_iface_prefix_. On the host, extend filters for _veth.\*_ to heddle's names, which begin with _hv_.
 
 The gateway
 	*docker inspect* shows no _Gateway_ for a container with a spare, and a template of Docker 29 prints "invalid IP". Read it from *docker network
@@ -175,7 +175,7 @@ A default host address
 	dockerd does not know a heddle network's _host_binding_ipv4_, and would reserve a port on all addresses. So heddle allocates the ports
 	of a container with *-p 8080:80* as with _ports=heddle_, and others can use the same port at other addresses. Docker still allocates the
 	ports, and shows them at 0.0.0.0, if it chooses all their numbers, if the network lists exposed ports, or with _ports=docker_.
-	A network without the option has that of the driver _bridge_ in dockerd's _default-network-opts_, from each container's next start.
+	A network without the option, or with 0.0.0.0, has that of the driver _bridge_ in dockerd's _default-network-opts_, from each container's next start.
 	*docker ps* shows 0.0.0.0 if docker_gwbridge is older than that setting, and no port if it has another address.
 
 Relayed clients

@@ -2,6 +2,7 @@
 /* container-options - see container-options.h */
 #include "cli/doctor/container-options.h"
 
+#include <linux/netlink.h>
 #include <string.h>
 
 #include "cli/doctor/ask-engines.h"
@@ -12,9 +13,9 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/engine-container.h"
-
-/* dockerd applies these itself. */
-#define DOCKER_ENDPOINT_OPTION "com.docker.network.endpoint."
+#include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
 
 /* Return: the network of one of a container's endpoints; NULL if that is not heddle's. */
 static const struct network *find_network(const struct doctor *d,
@@ -38,7 +39,18 @@ static bool is_on_heddle_network(const struct doctor *d, const struct engine_con
 	return false;
 }
 
-static void check_endpoint(struct doctor *d, const char *container,
+/* Also true if the caller may not look into the container. */
+static bool has_interface(const struct engine_container *container, const char *name)
+{
+	AUTO_FD int netns = netns_open(container->sandbox_key, NULL);
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct link link;
+
+	return netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
+	       link_find(nl, name, &link, NULL) != 0;
+}
+
+static void check_endpoint(struct doctor *d, const struct engine_container *container,
 			   const struct engine_endpoint *endpoint)
 {
 	json_t *options = endpoint->driver_options, *item;
@@ -50,11 +62,15 @@ static void check_endpoint(struct doctor *d, const char *container,
 	json_object_foreach(options, key, item) {
 		const char *value = json_text(options, key);
 
-		if (strncmp(key, DOCKER_ENDPOINT_OPTION, strlen(DOCKER_ENDPOINT_OPTION)) == 0 ||
-		    docker_option_check_applied(net, key, value, NULL) == 0)
-			continue;
-		doctor_report(d, CAUSE_CONTAINER_OPTION_IGNORED, container, key, value,
-				      net->name);
+		if (strcmp(key, DOCKER_OPTION_IFNAME) == 0) {
+			if (!has_interface(container, value))
+				doctor_report(d, CAUSE_INTERFACE_NAME_IGNORED, container->name,
+					      value, net->name);
+		} else if (strcmp(key, DOCKER_OPTION_SYSCTLS) != 0 &&
+			   docker_option_check_applied(net, key, value, NULL) < 0) {
+			doctor_report(d, CAUSE_CONTAINER_OPTION_IGNORED, container->name, key,
+				      value, net->name);
+		}
 	}
 }
 
@@ -65,7 +81,7 @@ static void inspect_and_check_container(struct doctor *d, const char *id)
 	struct engine_container *container = doctor_inspect_docker_container(d, id);
 
 	engine_endpoint_foreach(container, endpoint)
-		check_endpoint(d, container->name, endpoint);
+		check_endpoint(d, container, endpoint);
 }
 
 void container_options_report_ignored(struct doctor *d)

@@ -98,11 +98,12 @@ int docker_option_check_container_lists(const struct network *net, json_t *optio
 		    strcmp(value, "audit") == 0 ||
 		    docker_option_check_applied(net, key, value, NULL) == 0)
 			continue;
-		return err_msg(e, EINVAL,
-			       "%.40s restricts a whole network, and cannot be given to one container "
-			       "on %s: in Compose, move it from the service to driver_opts under the "
-			       "top-level `networks`; or give the container a network of its own",
-			       key, net->name);
+		return err_msg(
+			e, EINVAL,
+			"%.40s restricts a whole network, and cannot be given to one container "
+			"on %s: in Compose, move it from the service to driver_opts under the "
+			"top-level `networks`; or give the container a network of its own",
+			key, net->name);
 	}
 
 	return 0;

@@ -16,6 +16,10 @@ struct network;
 
 #define DOCKER_OPTION_INTERNAL "com.docker.network.internal"
 
+/* Options of a container's endpoint. */
+#define DOCKER_OPTION_IFNAME  "com.docker.network.endpoint.ifname"
+#define DOCKER_OPTION_SYSCTLS "com.docker.network.endpoint.sysctls"
+
 /* Whether dockerd has already decided the network's address families by this option. */
 bool docker_option_is_family_switch(const char *key, const char *value);
 

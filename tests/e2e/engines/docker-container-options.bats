@@ -40,3 +40,11 @@ doctor_passes() { heddle a doctor >/dev/null; }
 	not connects job "$(host_ip b)" 80
 	wait_for doctor_passes
 }
+
+@test "doctor notes an interface name that Docker has not applied" {
+	run_tracked router name=jobs,driver-opt=com.docker.network.endpoint.ifname=uplink
+	run_on a plain name=jobs,driver-opt=com.docker.network.endpoint.ifname=eth0
+	run heddle a doctor
+	[[ $output != *"container plain"* ]] || fail "$output"
+	at router ip link show uplink || [[ $output == *"router has no interface uplink"* ]] || fail "$output"
+}

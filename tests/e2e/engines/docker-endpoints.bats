@@ -38,6 +38,14 @@ mac_of() { docker_ip a "$1" "$2" MacAddress; }
 	[[ ${routes[*]} == '32 31 30 29 28 27 26 25 24 none none' ]]
 }
 
+@test "the driver: Join returns the interface name that the container has asked for" {
+	driver_start a
+	heddle a network create --subnet 10.5.0.0/24 web
+	link_network web
+	endpoint CreateEndpoint named '{"Interface": {"Address": "10.5.0.2/24"}, "Options": {"com.docker.network.endpoint.ifname": "uplink"}}'
+	endpoint Join named '{"SandboxKey": "/run/netns/named"}' | jq_true '.InterfaceName.DstName == "uplink"'
+}
+
 # Docker 29 releases such an address after Join, and tells only the IPAM driver (moby, releaseIPv6Address()).
 @test "the driver: an interface that disables IPv6 by sysctl keeps no IPv6 lease, with either IPAM" {
 	local leases=/var/lib/cni/networks/dual address='{"PoolID": "fd00:6::/64", "Address": "fd00:6::2"}'

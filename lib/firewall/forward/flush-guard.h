@@ -12,6 +12,9 @@
  * other ports' broadcasts, so the filter is the lenient one.  An enforced allow-list has the strict one in
  * its place, and sets the mark itself (allow-bridge.h).
  *
+ * An encrypted overlay has the guard too: replies to the routing mesh's clients would otherwise follow the
+ * default route in clear text.  Its bridge reopens only once netd has restored the rules against that.
+ *
  * The bridge's link group survives a flush too.  By it, the chain `forward` keeps the networks that have been
  * reopened out of those that have not, so they can be repaired in any order.
  */
@@ -32,8 +35,8 @@ struct nl;
  * @policy: its elements are in the kernel
  * @seen: the bridge as this ADD found it, which saves reading it and its filter; or NULL
  *
- * A bridge gets no filter if heddle did not create it, if it is an overlay's, if another filter would run
- * first, or if the kernel refuses.
+ * A bridge gets no filter if heddle did not create it, if it is an unencrypted overlay's, if another filter
+ * would run first, or if the kernel refuses.
  *
  * Return: 0 or a negative errno.
  */
@@ -42,6 +45,9 @@ int flush_guard_apply(struct nl *nft, const struct forward_policy *policy, const
 
 /* Return: 0; -ESTALE with CNI_E_CHECK if flush_guard_apply() would change something; or another errno. */
 int flush_guard_check(struct nl *nft, const struct forward_policy *policy, struct err *e);
+
+/* Reopen the guarded @bridge of an encrypted overlay, without loading eBPF.  Return: 0 or a negative errno. */
+int flush_guard_reopen(struct nl *nft, const char *network, const char *bridge, struct err *e);
 
 /* Remove the guard of @bridge, which may be gone, and @network's elements.  Return: 0 or a negative errno. */
 int flush_guard_remove(const char *network, const char *bridge, struct err *e);

@@ -4,7 +4,7 @@
 # Encrypted networks: no cleartext reaches the underlay, whatever happens to netd, the keys or the interface.  Uses kernel
 # WireGuard, or wireguard-go as a fallback.
 #
-# covers: netd/wireguard/* netd/networks/wireguard-encryption.c netd/model/tunnel-address.*
+# covers: netd/wireguard/* netd/networks/wireguard-encryption.c netd/model/tunnel-address.* netd/networks/unreachable-routes.*
 
 load ../../lib/cluster
 
@@ -31,6 +31,8 @@ captured() { grep -aq "$1" "$BATS_TEST_TMPDIR/underlay"; }
 
 # says HOST CONTAINER ADDRESS: a packet with a marker payload gets a reply
 says() { in_container "$1" "$2" ping -q -p "$MARK" -s 200 -c 1 -W 10 "$3" >/dev/null; }
+
+says_from_host() { on_host "$1" ping -q -p "$MARK" -s 200 -c 1 -W 1 "$2" >/dev/null; }
 
 # all_say: c1 on a and c2 on b, in both directions and families
 all_say() {
@@ -569,6 +571,51 @@ has_no_port() { ! on_host "$1" nft list set inet heddle_overlay networks | grep 
 	wait_for says b c2 "$(container_address a c1 4)"
 	run captured marked
 	[[ $status -eq 1 ]]
+}
+
+has_unreachable_route() { [[ $(on_host "$1" ip route show type unreachable) == *10.40.0.0/24* ]]; }
+
+# plain_vxlan_arrives: from the host "lan", at the container c1 on a
+plain_vxlan_arrives() {
+	in_container a c1 nft 'add table inet seen; delete table inet seen
+		table inet seen { chain input { type filter hook input priority 0; ip saddr 10.40.0.200 counter; }; }'
+	on_host lan ping -q -c 1 -W 0.5 10.40.0.9 >/dev/null || :
+	[[ $(in_container a c1 nft list table inet seen) != *'packets 0 '* ]]
+}
+
+@test "neither a flush without netd nor a host without containers lets clear text in or out" {
+	local vxlan
+	cluster_start a b
+	host_start lan
+	on_host b ip route add default via "$(host_ip lan)"
+	capture_start
+	heddle a network create --scope swarm --subnet 10.40.0.0/24 -o encrypted -o vni=4242 vault
+	network_everywhere vault a b
+	container_attach a c1 --network vault --ip 10.40.0.9
+	wait_for has_unreachable_route b
+	not says_from_host b 10.40.0.9
+	container_attach b c2 --network vault
+	wait_for says b c2 10.40.0.9
+	on_host lan sh -ec "ip link add plain up type vxlan id 4242 remote $(host_ip6 a) dstport 4789
+		ip address add 10.40.0.200/24 dev plain
+		ip neighbour add 10.40.0.9 dev plain lladdr $(in_container a c1 ip -j link show eth0 | jq -r '.[0].address')"
+
+	netd_stop a
+	on_host a nft flush ruleset
+	not plain_vxlan_arrives
+	not in_container a c1 ping -q -p "$MARK" -c 1 -W 0.5 "$(host_ip lan)"
+	not captured marked
+	vxlan=$(on_host a ip -j link show type vxlan | jq -r '.[0].ifname')
+	on_host a tc filter del dev "$vxlan" ingress
+	plain_vxlan_arrives
+
+	netd_start a
+	wait_for says a c1 "$(host_ip lan)"
+	wait_for says_from_host a "$(container_address b c2 4)"
+	heddle a detach c1
+	heddle b detach c2
+	heddle a network rm vault
+	wait_for not has_unreachable_route b
 }
 
 has_read_again() { netd_log "$1" | grep -q 'configuration was reloaded'; }

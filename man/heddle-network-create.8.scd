@@ -249,7 +249,7 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	The prefix for the interface names that *heddle attach* and *connect* choose, and for those of Docker's containers: _lan_ gives lan0,
 	lan1 and so on. Other engines choose their own interface names.
 
-*ports* (*docker* or *heddle*, default docker)
+*ports* (bridge and overlay; *docker* or *heddle*, default docker)
 	Selects who allocates the published ports of Docker containers. heddle forwards the traffic with either value. With *docker*, the ports appear
 	in *docker port*, but a container that publishes ports gets an unused second interface on docker_gwbridge. That interface is down.
 	On a network with _host_binding_ipv4_, heddle allocates ports with a fixed number unless you give *docker* explicitly.

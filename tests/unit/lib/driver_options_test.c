@@ -206,6 +206,7 @@ static void dockerds_driver_has_options_of_its_own(void **state)
 {
 	(void)state;
 	assert_true(parse_option("heddle", "ports", "heddle").heddle_publishes_ports);
+	assert_true(parse_option("overlay", "ports", "heddle").heddle_publishes_ports);
 	assert_false(parse_option("heddle", "ports", "docker").heddle_publishes_ports);
 	assert_int_equal(parse_option("bridge", "list_exposed", "true").list_exposed_ports,
 			 LIST_EXPOSED_TRUE);

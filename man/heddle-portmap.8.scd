@@ -111,7 +111,7 @@ DNAT cannot handle every client. heddle-ports, a userspace relay similar to dock
 - clients that connect to 127.0.0.1 while _route_localnet_ is off
 - other clients than the host itself, at a mapping with *inputRules*
 
-The relay serves ports that are published on all addresses, and clients of 127.0.0.1 also at a port that is published only there. If an
+The relay serves ports that are published on all addresses or have *inputRules*, and clients of 127.0.0.1 also at a port that is published only there. If an
 IPv4-only container publishes a port on :: or on one IPv6 address, the relay serves IPv6 clients only, and only at that address.
 The relay takes only inbound connections that no rule has translated, and never intercepts reply packets. If
 the container refuses a connection over IPv6, the relay tries the container's IPv4 address. Ports with conditions, ports with *snat* set to
@@ -226,8 +226,10 @@ starts the relay once the port is free.
 	- *direct*: true if the engine forwards the port to the container's own address, as rootless Podman 6 can. The container's port is then
 	  open at that address too, except to packets from other bridges. heddle's Podman driver sets it.
 	- *inputRules*: true in all mappings if the host's input rules are to decide. DNAT then serves only the host itself, and heddle-ports
-	  relays other clients of ports on all addresses, whatever the forward rules say. It needs the built-in portmap with nftables, and has no
-	  effect with conditions or an enforced _ingress_ ACL. heddle's Podman driver sets it for _firewall_driver = "none"_.
+	  relays other clients' TCP and UDP, whatever the forward rules say. It needs the built-in portmap with nftables, and has no
+	  effect with conditions or an enforced _ingress_ ACL. heddle's drivers set it for Podman's _firewall_driver = "none"_ and for
+	  Docker's _"iptables": false_.
+	- *inputRulesIPv6*: the same for IPv6 clients alone. *heddle-docker*(8) sets it for _"ip6tables": false_.
 
 *hostIP* (string, default: all addresses)
 	The default for mappings that have no _hostIP_.

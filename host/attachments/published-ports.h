@@ -51,7 +51,7 @@ struct port_spec {
 	uint16_t container_port, last_container_port; /* in the container */
 	uint8_t proto;				      /* IPPROTO_TCP, _UDP or _SCTP */
 	/* as in struct port_mapping; never set by port_spec_parse() */
-	bool engine_forwards_without_dnat, obeys_input_rules;
+	bool engine_forwards_without_dnat, obeys_input_rules, ipv6_obeys_input_rules;
 };
 
 /* Return: 0; -EINVAL naming the text and the error. */

@@ -72,6 +72,7 @@ int port_mapping_from_json(const struct jnode *entry, struct port_mapping *ret, 
 		{ "afterServices", JN_BOOL, MEMBER(is_pod_port) },
 		{ "direct", JN_BOOL, MEMBER(engine_forwards_without_dnat) },
 		{ "inputRules", JN_BOOL, MEMBER(obeys_input_rules) },
+		{ "inputRulesIPv6", JN_BOOL, MEMBER(ipv6_obeys_input_rules) },
 		{ 0 },
 	};
 	struct port_mapping port = { .proto = IPPROTO_TCP };
@@ -113,6 +114,7 @@ json_t *port_mapping_to_json(const struct port_mapping *port)
 	set_flag_if(entry, "reserved", port->reserved_by_engine);
 	set_flag_if(entry, "afterServices", port->is_pod_port);
 	set_flag_if(entry, "inputRules", port->obeys_input_rules);
+	set_flag_if(entry, "inputRulesIPv6", port->ipv6_obeys_input_rules);
 
 	return entry;
 }

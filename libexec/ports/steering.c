@@ -219,15 +219,23 @@ static int count_element(const struct nft_elem *, void *data)
 	return 0;
 }
 
-/* The program selects by port alone, and would take the clients of the host's other addresses. */
+/* These need tproxy: the program selects by port alone, and cannot tell the host's addresses apart. */
+static const struct nft_set *const one_address_sets[] = {
+	&ruleset_hostport_relay_despite_filter4,
+	&ruleset_hostport_relay_local6,
+};
+
 static int count_one_address_ports(struct steering *s, struct nl *nft)
 {
 	size_t n = 0;
-	const int r = nft_dump_elems_complete(nft, &ruleset_hostport_relay_local6, count_element,
-					      &n, NULL);
 
-	if (r < 0)
-		return r;
+	for (size_t i = 0; i < ARRAY_SIZE(one_address_sets); i++) {
+		const int r =
+			nft_dump_elems_complete(nft, one_address_sets[i], count_element, &n, NULL);
+
+		if (r < 0)
+			return r;
+	}
 	s->n_relayed_ports += n - s->n_single_address_ports;
 	s->n_single_address_ports = n;
 
@@ -282,8 +290,9 @@ void steering_note_event(struct steering *s, const struct nlmsghdr *nlh)
 			continue;
 		s->internal_net_bridges_stale |=
 			strcmp(mnl_attr_get_str(attr), ruleset_internal_bridges.name) == 0;
-		s->sets_stale |=
-			strcmp(mnl_attr_get_str(attr), ruleset_hostport_relay_local6.name) == 0;
+		for (size_t i = 0; i < ARRAY_SIZE(one_address_sets); i++)
+			s->sets_stale |=
+				strcmp(mnl_attr_get_str(attr), one_address_sets[i]->name) == 0;
 		for (int i = 0; i < N_SETS; i++)
 			if (strcmp(mnl_attr_get_str(attr), port_sets[i]->name) == 0)
 				c.bit = (uint8_t)IN(i);

@@ -38,7 +38,7 @@ struct steering {
 	int bpf_map_error;		 /* of a map update; the program must not be used then */
 	size_t n_relayed_ports;		 /* elements of the relay's sets */
 	size_t n_tproxy_only_ports;	 /* of these, those that only tproxy can serve */
-	size_t n_single_address_ports;	 /* and those of one IPv6 address, which need tproxy too */
+	size_t n_single_address_ports;	 /* and those of one address, which need tproxy too */
 	/* for TCP and UDP, by port: a bit for each set that has it */
 	uint8_t set_bits_by_port[2][1 << 16];
 };

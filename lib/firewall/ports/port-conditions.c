@@ -560,6 +560,11 @@ void port_conditions_put_rules(struct nft_batch *b, const struct shared_chain *c
 					  "hostport");
 		put_conditional_dnat_rule(b, &c->chain, cond, i, "port of any address", "", "port");
 	}
+	/* As in the chain `ports`, a mapping to itself keeps dockerd's DNAT from taking the client. */
+	if (port_conditions_is_host_only_chain(cond->chain_name))
+		nft_add_rule(b, &c->chain, "left to the relay", "%s",
+			     cond->family == AF_INET ? "ip daddr != 0.0.0.0 dnat ip to ip daddr"
+						     : "ip6 daddr != :: dnat ip6 to ip6 daddr");
 }
 
 static struct shared_chain conditions_to_shared_chain(const struct port_conditions *cond)

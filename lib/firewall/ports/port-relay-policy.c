@@ -29,7 +29,7 @@ static int is_port_in_relay_set(struct nl *nft, const struct nft_set *relay_set,
 				const struct relay_client *c, const struct nft_elem *port)
 {
 	const struct nft_value key =
-		relay_set->key[0] == NFT_TYPE_IPV6
+		relay_set->key[0] == NFT_TYPE_IPV4 || relay_set->key[0] == NFT_TYPE_IPV6
 			? nft_build_key(relay_set, &c->dst, c->proto, c->published_port)
 			: nft_build_key(relay_set, c->proto, c->published_port);
 	struct nft_elem elem;
@@ -75,7 +75,7 @@ static int lookup_6to4_port(struct nl *nft, const struct ip_addr *host_ip,
 /* A port's element of one of the maps. */
 struct published_port {
 	struct nft_elem elem;
-	bool is_host_ip_v6_to_v4; /* the sets hostoutside6, hostforced6 and hostlenient6 apply */
+	bool is_one_address; /* the sets whose names begin with "host" apply */
 };
 
 /* In the order of the chain `ports`.  Return: as lookup_port_in_dnat_map(). */
@@ -90,11 +90,11 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 					   : &ruleset_hostport_conditions6,
 					&c->dst, c, ret);
 
-	found->is_host_ip_v6_to_v4 = false;
+	found->is_one_address = r > 0;
 	if (r == 0 && !v4) {
 		r = lookup_6to4_port(nft, &c->dst, c, ret);
 		if (r > 0) {
-			found->is_host_ip_v6_to_v4 = true;
+			found->is_one_address = true;
 			return !c->container_refused_ipv6;
 		}
 	}
@@ -248,7 +248,10 @@ static int check_external_relay_client(struct nl *nft, struct nl *route_nl,
 	const bool v4 = c->dst.family == AF_INET;
 	const struct nft_set *relayable = ip->family == AF_INET ? &ruleset_relay_targets4
 								: &ruleset_relay_targets6;
-	const bool is_one_address = found->is_host_ip_v6_to_v4;
+	const bool is_one_address = found->is_one_address;
+	const struct nft_set *outside4 = is_one_address ? &ruleset_hostport_relay_despite_filter4
+							: &ruleset_relay_external4;
+	const struct nft_set *forced4 = is_one_address ? outside4 : &ruleset_relay_despite_filter4;
 	const struct nft_set *outside6 = is_one_address ? &ruleset_hostport_relay_external6
 							: &ruleset_relay_external6;
 	const struct nft_set *forced6 = is_one_address ? &ruleset_hostport_relay_despite_filter6
@@ -256,7 +259,7 @@ static int check_external_relay_client(struct nl *nft, struct nl *route_nl,
 	const struct nft_set *lenient6 = is_one_address ? &ruleset_hostport_relay_despite_ufw6
 							: &ruleset_relay_despite_ufw6;
 	const struct nft_elem *port = &found->elem;
-	int r = is_port_in_relay_set(nft, v4 ? &ruleset_relay_external4 : outside6, c, port);
+	int r = is_port_in_relay_set(nft, v4 ? outside4 : outside6, c, port);
 
 	if (r > 0)
 		r = nft_set_has_key(nft, relayable, nft_build_key(relayable, ip));
@@ -269,7 +272,7 @@ static int check_external_relay_client(struct nl *nft, struct nl *route_nl,
 		return r;
 	if (filter_kind == FORWARD_FILTER_NONE)
 		return 0;
-	r = is_port_in_relay_set(nft, v4 ? &ruleset_relay_despite_filter4 : forced6, c, port);
+	r = is_port_in_relay_set(nft, v4 ? forced4 : forced6, c, port);
 	if (r == 0 && !v4 && filter_kind != FORWARD_FILTER_IPV6)
 		r = is_port_in_relay_set(nft, lenient6, c, port);
 

@@ -102,6 +102,7 @@ static const struct nft_rule lan_neighbours[] = {
 static const struct nft_rule lan_input[] = {
 	OUT_BY_RELAY("meta pkttype broadcast meta l4proto . th dport @outside4"),
 	OUT_BY_RELAY("meta nfproto ipv4 meta l4proto . th dport @forced4 ct status ! dnat"),
+	OUT_BY_RELAY("ip daddr . meta l4proto . th dport @hostforced4 ct status ! dnat"),
 	OUT_BY_RELAY("ip6 daddr != " RULESET_HELPERS6 " meta l4proto . th dport @outside6"),
 	OUT_BY_RELAY("ip6 daddr . meta l4proto . th dport @hostoutside6"),
 	{ 0 },

@@ -54,6 +54,9 @@ static const struct nft_rule relay_select[] = {
 	{ "IPv4 that is left to the input rules",
 	  "ip daddr != 127.0.0.0/8 meta l4proto . th dport @forced4 iifname != lo "
 	  "iifname != @internal fib daddr type local jump relayed_outside" },
+	{ "IPv4 that is left to the input rules",
+	  "ip daddr . meta l4proto . th dport @hostforced4 iifname != lo "
+	  "iifname != @internal fib daddr type local jump relayed_outside" },
 	{ "IPv4 that DNAT can handle", "ip daddr != 127.0.0.0/8 meta pkttype != broadcast return" },
 	{ "DNS queries of containers", "ip6 daddr " RULESET_HELPERS6 " return" },
 	{ "127.0.0.1, which the kernel does not route",

@@ -87,21 +87,21 @@ why() { capture on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$H
 	not grep -E '808[01]|chain g[0-9a-f]{13}' <(on_host a nft list table inet heddle)
 }
 
-@test "an ingress list decides in place of the input rules, and opens a port of one address" {
-	podman5 a network create --driver heddle web
+@test "an ingress list decides in place of the input rules, and opens a port that is not relayed" {
+	podman5 a network create --driver heddle --opt relay=off web
 	server app web -p 8080:80 -p "$A:8081:80"
 	allow 8081
 	not connects b "$A" 8080
 	not connects b "$A" 8081
 	why "$B" "$A:8081"
-	[[ $out == *'firewall_driver = "none"'*'heddle network update --allow-ingress SUBNET web'* ]] || fail "the cause"
+	[[ $out == *'firewall was off'*'heddle network update --allow-ingress SUBNET web'* ]] || fail "the cause"
 
 	heddle a network update --allow-ingress "$B/32" web
 	[[ $(connect b "$A" 8080) == "$B to "* && $(connect b "$A" 8081) == "$B to "* ]]
-	heddle a network update --opt-rm allow-ingress web
+	heddle a network update --opt-rm allow-ingress --opt-rm relay web
 	not connects b "$A" 8080
 	allow 8080
-	[[ $(connect b "$A" 8080) == "$RELAY to "* ]]
+	[[ $(connect b "$A" 8080) == "$RELAY to "* && $(connect b "$A" 8081) == "$RELAY to "* ]]
 }
 
 @test "IPv6 clients obey the input rules, also if the container has two networks, and an internal network stays closed" {

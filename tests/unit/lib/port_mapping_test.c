@@ -62,6 +62,7 @@ static void heddles_entries_are_written_as_they_were_read(void **)
 		"{" WEB ",'reservedAllIPv4':true,'reservedAllIPv6':true,'reserved':true}",
 		"{" WEB ",'afterServices':true}",
 		"{" WEB ",'inputRules':true}",
+		"{" WEB ",'inputRulesIPv6':true}",
 		"{'hostPort':1,'containerPort':1,'protocol':'sctp','range':65535}",
 	};
 

@@ -82,6 +82,8 @@ static bool report_port_conflict(const struct port_mapping *port, const struct l
 	if (ep->cache_entry && l->engine_proxy_pid &&
 	    is_own_docker_proxy(ep->cache_entry, l->engine_proxy_pid))
 		return true;
+	if (inventory_is_left_to_program(ep, port, &l->ip))
+		return false;
 	if (!l->engine_proxy_pid)
 		(void)socket_owner_describe(l->inode, owner);
 	else if (port_proxy_describe_container(l->engine_proxy_pid, ep->container_id, owner))

@@ -10,6 +10,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/firewall/ports/dnat.h"
+#include "lib/firewall/ruleset/ruleset.h"
 
 /* Sorts by network first. */
 static int compare_endpoint_names(const void *a, const void *b)
@@ -155,6 +156,21 @@ struct port_mapping *inventory_published_ports(const struct inventory_endpoint *
 		(void)portmappings_parse(&node, &any_address, &ports, n, NULL);
 
 	return ports;
+}
+
+bool inventory_is_left_to_program(const struct inventory_endpoint *ep,
+				  const struct port_mapping *port, const struct ip_addr *ip)
+{
+	const struct nft_set *set = ip->family == AF_INET ? &ruleset_program_hostport4
+							  : &ruleset_program_hostport6;
+	const struct nft_value key = nft_build_key(set, ip, port->proto, port->host_port);
+
+	for (size_t i = 0; i < ep->nft_elements.count; i++)
+		if (ep->nft_elements.list[i].set == set &&
+		    nft_value_equal(&ep->nft_elements.list[i].key, &key))
+			return true;
+
+	return false;
 }
 
 const char *inventory_state_str(enum inventory_state state)

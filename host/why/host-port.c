@@ -45,7 +45,9 @@ static bool find_published_port_mapping(const struct why *w, struct port_mapping
 
 			if (port->host_port != w->target_port ||
 			    port->host_ip.family != w->target_ip.family ||
-			    (found && port->proto != w->proto))
+			    (found && port->proto != w->proto) ||
+			    inventory_is_left_to_program(w->inventory.endpoints[i], port,
+							 &w->target_ip))
 				continue;
 			*ret = *port;
 			found = true;

@@ -223,6 +223,7 @@ static int count_element(const struct nft_elem *, void *data)
 static const struct nft_set *const one_address_sets[] = {
 	&ruleset_hostport_relay_despite_filter4,
 	&ruleset_hostport_relay_local6,
+	&ruleset_program_hostport6,
 };
 
 static int count_one_address_ports(struct steering *s, struct nl *nft)

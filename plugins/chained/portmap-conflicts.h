@@ -14,9 +14,11 @@ struct publish;
 
 /* Requested host ports on which other processes listen. */
 struct port_conflicts {
-	const char *container_id;
+	const struct publish *publish;
 	struct port_mapping *ports; /* owned; those of ordinary processes */
 	size_t n_ports;
+	struct port_mapping *program_ports; /* owned; for the member of struct publish */
+	size_t n_program_ports, program_ports_capacity;
 	const struct port_mapping *engine_port; /* one that another engine publishes, or NULL */
 	char proxied_container_text[SOCKET_OWNER_STRLEN];
 };

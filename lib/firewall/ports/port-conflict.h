@@ -25,6 +25,7 @@ struct listener {
 	pid_t engine_proxy_pid;
 	uint32_t inode;		     /* of its socket */
 	uid_t uid;		     /* the socket's owner */
+	struct ip_addr ip;	     /* that it is bound to */
 	bool is_loopback;	     /* bound to a loopback address */
 	bool is_wildcard;	     /* bound to no address and to no interface */
 	bool is_bound_not_listening; /* a TCP socket that does not listen */

@@ -51,6 +51,8 @@ static const struct nft_rule relay_bridged[] = {
 #define AT_ADDRESS6(set) "ip6 daddr . meta l4proto . th dport @" set " jump "
 
 static const struct nft_rule relay_select[] = {
+	{ "left to a program", "ip daddr . meta l4proto . th dport @hostown4 return" },
+	{ "left to a program", "ip6 daddr . meta l4proto . th dport @hostown6 return" },
 	{ "IPv4 that is left to the input rules",
 	  "ip daddr != 127.0.0.0/8 meta l4proto . th dport @forced4 iifname != lo "
 	  "iifname != @internal fib daddr type local jump relayed_outside" },

@@ -3,7 +3,7 @@
 #
 # docker-host-listeners - where heddle allocates a Docker container's ports, it takes none from a program of the host
 #
-# covers: drivers/docker/{host-listeners,sandbox-process}.*
+# covers: drivers/docker/{host-listeners,sandbox-process}.* plugins/chained/portmap-conflicts.*
 
 # shellcheck disable=SC2154 # set by the library
 load ../../lib/cluster
@@ -61,21 +61,57 @@ has_socket() { [[ -n $(on_host a ss -Hlntu "sport = :$1") ]]; }
 }
 
 @test "other overlaps start, and doctor warns" {
-	hold_socket AF_INET SOCK_DGRAM 127.0.0.53 53
 	hold_socket AF_INET SOCK_DGRAM 0.0.0.0 67 SOL_SOCKET SO_BINDTODEVICE "b'lo'"
 	hold_socket AF_INET SOCK_DGRAM 0.0.0.0 81
 	hold_socket AF_INET6 SOCK_STREAM :: 82 IPPROTO_IPV6 IPV6_V6ONLY 1
 	hold_socket AF_INET SOCK_STREAM 0.0.0.0 83
 	hold_socket AF_INET SOCK_DGRAM 0.0.0.0 40000
 	hold_socket AF_INET SOCK_STREAM 0.0.0.0 40001
-	run_on a many direct -p 53:53/udp -p 67:67/udp -p 81:81/tcp -p 82:82 -p $HOST:83:83 -p 40000:40000/udp
-	wait_for doctor_matches a 'udp port 53 of this host is published for many of direct, and python3'
+	run_on a many direct -p 67:67/udp -p 81:81/tcp -p 82:82 -p $HOST:83:83 -p 40000:40000/udp
+	wait_for doctor_matches a 'udp port 67 of this host is published for many of direct, and python3'
 	docker a rm --force many
 
 	start_is_refused 40001/tcp direct -p 40001:80
 	network_new a dual --ipv6 --subnet fd61:2::/64 -o ports=heddle
 	start_is_refused 82/tcp dual -p 82:82
 	run_on a ipv4 dual -p 0.0.0.0:82:82
+}
+
+# serve_at ADDRESS PORT: a program of host a that answers TCP clients with "host"
+serve_at() {
+	daemon_start a "server-$1" python3 -IS -c "
+from socket import *
+s = create_server(('$1', $2), family=AF_INET6 if ':' in '$1' else AF_INET)
+while True: s.accept()[0].sendall(b'host\n')"
+	wait_for is_program a "$1" "$2"
+}
+is_program() { [[ $(at "$1" busybox nc -w 1 "$2" "$3" </dev/null) == host ]]; }
+
+@test "a program keeps the one address at which it listens, unless the container names it" {
+	serve_at 127.0.0.53 80
+	serve_at ::1 80
+	serve_at $HOST 80
+	run_tracked web direct --ip 10.61.1.80 -p 80:80
+	listen web 80
+	wait_for connects a 127.0.0.1 80
+	wait_for connects b "$(host_ip6 a)" 80
+	is_program a 127.0.0.53 80
+	is_program a ::1 80
+	is_program b $HOST 80
+	not doctor_matches a 'port 80 of this host'
+	heddle a why host 127.0.0.53:80
+
+	on_host a nft delete table inet heddle
+	heddle a repair
+	connects a 127.0.0.1 80
+	is_program b $HOST 80
+	docker a rm --force web
+	wait_for has_no_elements a
+
+	run_tracked web direct --ip 10.61.1.80 -p 80:80 -p $HOST:80:80
+	listen web 80
+	wait_for is_served_by 10.61.1.80 80
+	is_program a 127.0.0.53 80
 }
 
 @test "a running container is connected all the same, and keeps the port through a repair" {

@@ -94,6 +94,16 @@ with_podman() {
 	services_are ''
 }
 
+@test "an --env-file whose variables would not reach every task is refused" {
+	heddle a network create --driver overlay web
+	on_host a sh -c 'printf "\357\273\277# secrets\r\nA=b\r\n\r\n" >/run/good; printf "A=b\nTOKEN\n" >/run/bare'
+	fails_with 'cannot be read again' typed 'heddle service create --network web --name shop --env-file <(echo A=b) bb'
+	fails_with 'cannot be read again' typed 'heddle service create --network web --name shop --env-file /dev/stdin bb </run/good'
+	fails_with 'line 2 has no value' create --network web --name shop --env-file /run/bare bb
+	fails_with 'neither docker nor podman' create --network web --name shop --env-file /run/good bb
+	services_are ''
+}
+
 @test "Docker runs the image, and a create whose task fails names the way to go on" {
 	with_docker
 	image_runs_with docker

@@ -143,6 +143,13 @@ with_podman() {
 	containers_are podman 'chosen.1 emulated.1'
 }
 
+@test "a mount with readonly=1 is read-only with Podman" {
+	with_podman
+	on_host a mkdir /run/data
+	create -d --network web --name shop --mount type=bind,source=/run/data,target=/data,readonly=1 "${SERVER[@]}"
+	fails_with 'Read-only file system' typed 'podman exec shop.1 busybox touch /data/file'
+}
+
 # ---- the engine's options, and a new image ----
 
 # prepare_project ENGINE: the images app:1 and app:2, a volume with a file, and /run/project/settings

@@ -183,7 +183,14 @@ options_reach_every_task() {
 	typed "cd /run/project && heddle service create --detach=false --name shop --network web -p 8080:8000 $OPTIONS \
 		--limit-cpu 0.5 --limit-memory 64M --container-label tier=front -l owner=me app:1 ${REPORTER[*]@Q}"
 	new_image_keeps_the_rest
-	fails_with '1 old and 0 new tasks' typed 'heddle service update --order start-first --image localhost:1/missing shop'
+	run typed 'heddle service update --order stop-first --image app:2 shop'
+	[[ $status == 0 && $output == *'already run this command'*"run $1 pull app:2,"* ]]
+	typed "$1 tag app:2 app:second && $1 tag app:1 app:2"
+	typed 'heddle service update --order stop-first -t 1 --image app:2 shop'
+	reports_version 1
+	typed "$1 tag app:second app:2 && $1 tag app:1 localhost:1/missing"
+	# A name with a registry is pulled even if the host has it.
+	fails_with 'cannot pull localhost:1/missing' typed 'heddle service update --order start-first --image localhost:1/missing shop'
 
 	typed 'heddle service scale -d shop=0'
 	run typed 'heddle service update --image app:1 shop'

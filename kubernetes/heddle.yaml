@@ -16,7 +16,7 @@ metadata:
   namespace: heddle
 data:
   # overlay: VXLAN between the nodes, whatever lies between them.  routes: each node's podCIDR, and
-  # routes, for nodes in one network.  A change holds for a node from its next reboot.
+  # routes, for nodes in one network.  docs/kubernetes.md has the steps to change it.
   network: overlay
   # The addresses of all pods, as the controller manager's --cluster-cidr: one range, or one of each family,
   # "10.244.0.0/16,fd00:10:244::/56".  Empty: as kubeadm was told (--pod-network-cidr).
@@ -160,7 +160,7 @@ spec:
         volumeMounts:
         - {name: bin, mountPath: /host/opt/cni/bin}
         - {name: conf, mountPath: /host/etc/cni/net.d}
-        - {name: etc, mountPath: /host-etc} # tmpfiles.d/heddle-kubernetes.conf, for systemd
+        - {name: etc, mountPath: /host-etc} # to remove 2.8.0's tmpfiles.d/heddle-kubernetes.conf
         - {name: run, mountPath: /run/heddle}
       containers:
       # Packets flow while it is stopped or replaced, except to pods that start meanwhile on other nodes.

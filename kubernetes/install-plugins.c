@@ -2,13 +2,11 @@
 /* install-plugins - copy the CNI plugins to the host and write netd's configuration; see install_plugins_and_netd_conf() */
 #include "kubernetes/overlay-agent.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "kubernetes/node-cache.h"
@@ -16,14 +14,9 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
-#include "lib/cni/config-dir.h"
-
-#define LOG_AREA "install"
-#include "netd/loop/log.h"
 
 #define PLUGIN_MAX (64 * 1024 * 1024)
 #define CONF_FILE  "netd.conf"
-#define BOOT_FILE  "heddle-kubernetes.conf"
 
 static int install_cni_plugin(const struct settings *s, const char *name, const char *as,
 			      struct err *e)
@@ -61,66 +54,14 @@ static int write_netd_conf(const struct settings *s, struct err *e)
 	return replace_host_file(s->run_dir, CONF_FILE, text, strlen(text), 0644, e);
 }
 
-/* ---- after a reboot ---------------------------------------------------------------------- */
-
-/* Whether the runtime would fall back to another network if our conflist were missing. */
-static bool has_other_cni_configs(const char *dir)
-{
-	DIR *d = opendir(dir);
-	const struct dirent *entry;
-	bool found = false;
-
-	while (d && !found && (entry = readdir(d)))
-		found = strcmp(entry->d_name, CNI_PODS_FILE) != 0 &&
-			is_cni_config_name(entry->d_name);
-	if (d)
-		closedir(d);
-
-	return found;
-}
-
-/*
- * containerd 1 reports a node as ready as soon as a conflist exists, so systemd-tmpfiles removes
- * ours early at boot. Without systemd, install_plugins_and_netd_conf() does it later. The paths are the default
- * directory and that of k3s.
- */
-static const char tmpfiles_text[] = "# heddle's agent writes them when pods can have a network.\n"
-				    "r! /etc/cni/net.d/" CNI_PODS_FILE "\n"
-				    "r! /var/lib/rancher/*/agent/etc/cni/net.d/" CNI_PODS_FILE "\n";
-
-/* Best effort: the node works without it. */
-static void install_tmpfiles_rule(const struct settings *s)
-{
-	AUTO_FREE char *systemd = xasprintf("%s/systemd", s->etc_dir);
-	AUTO_FREE char *dir = xasprintf("%s/tmpfiles.d", s->etc_dir);
-	AUTO_FREE char *path = xasprintf("%s/" BOOT_FILE, dir);
-	struct err e;
-
-	if (access(systemd, F_OK) < 0)
-		return;
-	if (has_other_cni_configs(s->cni_conf_dir)) {
-		(void)unlink(path);
-		return;
-	}
-	(void)mkdir(dir, 0755);
-	if (replace_host_file(dir, BOOT_FILE, tmpfiles_text, strlen(tmpfiles_text), 0644, &e) < 0)
-		log_warning("%s; after a reboot this node may be ready before heddle is", e.msg);
-}
-
 int install_plugins_and_netd_conf(const struct settings *s, struct err *e)
 {
 	AUTO_FREE char *loopback = xasprintf("%s/loopback", s->cni_bin_dir);
-	AUTO_FREE char *conf = xasprintf("%s/" CONF_FILE, s->run_dir);
-	AUTO_FREE char *conflist = xasprintf("%s/" CNI_PODS_FILE, s->cni_conf_dir);
+	AUTO_FREE char *tmpfiles = xasprintf("%s/tmpfiles.d/heddle-kubernetes.conf", s->etc_dir);
 	int r;
 
-	/*
-	 * A conflist from before a reboot would let pods be scheduled here before netd has rejoined
-	 * its cluster. The agent writes it again. run-dir is empty only after a reboot.
-	 */
-	if (access(conf, F_OK) < 0 && !has_other_cni_configs(s->cni_conf_dir))
-		(void)unlink(conflist);
-	install_tmpfiles_rule(s);
+	/* 2.8.0 has installed this rule, which deletes the conflist at each boot. */
+	(void)unlink(tmpfiles);
 	r = install_cni_plugin(s, "overlay", "overlay", e);
 	if (r == 0)
 		r = install_cni_plugin(s, "bridge", PODS_BRIDGE, e);

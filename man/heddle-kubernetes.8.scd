@@ -20,8 +20,7 @@ but no replies. NetworkPolicies, and rules that precede heddle's, still apply. T
 
 - A deleted node's addresses go to the others once it has been down for 30 seconds, and every other node is up or deleted too.
 - A node that is reinstalled under its old name rejoins, even with another _podCIDR_ or while other nodes are down.
-- A rebooted node keeps its addresses, and becomes Ready when pods can start. With containerd 1.x and without systemd it is Ready at once,
-  and new pods wait.
+- A rebooted node keeps its addresses, and becomes Ready when pods can start. With containerd 1.x it is Ready at once, and new pods wait.
 - If the Secret _heddle-cluster_, which holds the join key, is deleted or corrupted, a node restores it.
 
 The agent sets the Node's condition _NetworkUnavailable_ when it stops. If another program sets it, the agent logs the reason and clears it, at
@@ -70,8 +69,7 @@ The agent obeys HTTPS_PROXY, and NO_PROXY with ranges of both families. Unlike G
 # THE CONFLIST
 
 In _10-heddle.conflist_, the agent restores _cniVersion_, _cniVersions_, _name_, _disableGC_ and the first plugin within about 10 seconds, and
-writes the file only if they differ. It keeps other keys, and other plugins in their order, also through a restart or an upgrade. After a boot
-it writes its part when pods can start.
+writes the file only if they differ. It keeps other keys, and other plugins in their order, also through an upgrade or a reboot.
 
 _disableGC_ is set because CRI-O's GC does not list the pods behind Multus. Addresses are released by DEL and after a reboot. On networks
 without that key, heddle's plugins still spare running pods.

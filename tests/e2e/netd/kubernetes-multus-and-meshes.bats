@@ -72,8 +72,9 @@ pods_survive_gc() {
 	pods_survive_gc
 }
 
-@test "a mesh's entries stay through the agent's repair, its restart, an upgrade and a change of mode" {
+@test "a mesh's entries stay through the agent's repair, its restart, a reboot, an upgrade and a change of mode" {
 	local kept='[.plugins[1:][].type] == ["istio-cni", "tuning"] and .plugins[1].level == "info" and .disableCheck' written
+	local root=$BATS_TEST_TMPDIR/root
 	node_start overlay
 	edit_list '.plugins += [{type: "istio-cni", level: "info"}, {type: "tuning"}] | .disableCheck = true | del(.plugins[0].policy)'
 	wait_for list_has '.plugins[0].policy'
@@ -85,6 +86,19 @@ pods_survive_gc() {
 	agent_start a
 	agents_ready a
 	[[ $(on_host a stat -c '%i %y' "$LIST") == "$written" ]]
+
+	# A boot empties /run, and applies the rules of systemd-tmpfiles, to which 2.8.0 has added one.
+	agent_stop a
+	mkdir -p "$root/etc/tmpfiles.d" "$root$CONF_DIR"
+	echo "r! $LIST" >"$root/etc/tmpfiles.d/heddle-kubernetes.conf"
+	touch "$root$LIST"
+	(agent a install --etc-dir="$root/etc")
+	systemd-tmpfiles --root="$root" --remove --boot
+	[[ -e $root$LIST ]]
+	on_host a rm -r /run/heddle
+	agent_start a
+	agents_ready a
+	list_has "$kept"
 
 	# 2.1.0 wrote no disableGC.
 	agent_stop a

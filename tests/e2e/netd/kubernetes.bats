@@ -180,7 +180,7 @@ traced() {
 	wait_for condition_is a "True: heddle's pod serves this node, which reaches pods from $own and fd00:10:244:*"
 	not grep 'pod CIDR' "$BATS_TEST_TMPDIR/a-agent.log"
 
-	# As after a reboot, the agent has to write the conflist again.
+	# The agent has to write the conflist again.
 	agent_stop a
 	on_host a rm /etc/cni/10-heddle.conflist
 	NETD_CONF='encrypt = all' POD_CIDR=10.200.0.0/16 agent_start a
@@ -301,15 +301,8 @@ traced() {
 		wait_for restored
 	done
 
-	# After a reboot, no pod is scheduled to the node before its network is ready.  An upgrade changes nothing.
-	(agent b install)
-	on_host b test -e /etc/cni/10-heddle.conflist
-	on_host b sh -c 'rm -r /run/heddle && mkdir /run/heddle'
-	(agent b install)
-	on_host b test ! -e /etc/cni/10-heddle.conflist
 	agent_start b
 	agents_ready a b
-	on_host b test -e /etc/cni/10-heddle.conflist
 	wait_for knows b "a b"
 	[[ $(netd_ask b status | jq -r .cluster.id) == "$id" ]]
 	on_host a curl -sf http://127.0.0.1:4795/metrics | grep -qx 'heddle_kubernetes_nodes_forgotten_total 0'
@@ -325,28 +318,6 @@ traced() {
 	[[ $(netd_ask a status | jq -r .cluster.phase) == none ]]
 	api DELETE namespaces/heddle/secrets/heddle-cluster >/dev/null
 	agents_ready a
-}
-
-# root VERB...: systemd's part of a boot, in a root of the test's own
-boots() { systemd-tmpfiles --root="$root" --remove "$@" heddle-kubernetes.conf; }
-
-@test "systemd removes the conflist early in boot, unless the runtime would fall back to another network" {
-	local root=$BATS_TEST_TMPDIR/root k3s=var/lib/rancher/k3s/agent/etc/cni/net.d
-	local conf=$root/etc/cni/net.d install=(--node=a --address=10.99.0.1 --plugins="$PLUGINS" --bin-dir="$root/bin"
-		--conf-dir="$root/etc/cni/net.d" --run-dir="$root/run" --etc-dir="$root/etc" install)
-	mkdir -p "$root"/{bin,run,$k3s} "$conf"
-	"$AGENT" "${install[@]}"
-	[[ ! -e $root/etc/tmpfiles.d ]] # without systemd
-	mkdir "$root/etc/systemd"
-	"$AGENT" "${install[@]}"
-	touch "$conf/10-heddle.conflist" "$root/$k3s/10-heddle.conflist"
-	boots
-	[[ -e $conf/10-heddle.conflist ]]
-	boots --boot
-	[[ ! -e $conf/10-heddle.conflist && ! -e $root/$k3s/10-heddle.conflist ]]
-	touch "$conf/99-other.conflist"
-	"$AGENT" "${install[@]}"
-	[[ ! -e $root/etc/tmpfiles.d/heddle-kubernetes.conf ]]
 }
 
 @test "heddle why names the NetworkPolicy that denies a pod, also behind a Service" {

@@ -162,7 +162,8 @@ left_is() { [[ $(left) == "$1" ]]; }
 	wait_for 300 all_reach || { matrix; dump_pods; }
 	wait_for 120 running 0 -l app=shop # deleted while it was off
 	addresses_differ
-	# It was not ready before pods could start there.
+	# It was not ready before pods could start there.  containerd 1 does not ask the plugin.
+	[[ $(kubectl get node n3 -o jsonpath='{.status.nodeInfo.containerRuntimeVersion}') != containerd://1.* ]] || return 0
 	ready=$(kubectl get node n3 -o jsonpath='{.status.conditions[?(@.type=="Ready")].lastTransitionTime}')
 	started=$(kubectl -n heddle get pods -l app=heddle --field-selector spec.nodeName=n3 \
 		-o jsonpath='{.items[0].status.containerStatuses[?(@.name=="agent")].state.running.startedAt}')

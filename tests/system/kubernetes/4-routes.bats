@@ -8,6 +8,8 @@ load pods
 @test "with network: routes all nodes and pods reach each other, without a tunnel" {
 	local n
 	kubectl -n heddle patch configmap heddle --type merge -p '{"data": {"network": "routes"}}' >/dev/null
+	kubectl -n heddle delete pods -l app=heddle
+	for n in n1 n2 n3; do on "$n" rm /etc/cni/net.d/10-heddle.conflist; done
 	reboot n1 n2 n3
 	wait_for 300 all_reach || { matrix; dump_pods; }
 	addresses_differ

@@ -47,6 +47,7 @@ struct health {
 	double retry_at;	      /* ev_now() before which no PATCH is sent */
 	double patched_at;	      /* ev_now() of the last PATCH, or of the start */
 	struct err logged_reason;     /* the reason in the log; empty: ready */
+	struct err foreign_config;    /* as @node->degraded_reason; empty: none sorts first */
 	char *published_message;      /* of HeddleReady in the last PATCH; NULL before the first */
 	bool is_published;	      /* the last PATCH has succeeded */
 	bool is_clearing_unavailable; /* the last PATCH sets NetworkUnavailable to False */
@@ -57,18 +58,26 @@ struct health {
 
 /* ---- pages ------------------------------------------------------------------------------- */
 
+/* Return: the most serious of the node's own faults; empty: it has none. */
+static const struct err *get_node_fault(const struct health *h)
+{
+	if (h->node->not_ready_reason.msg[0])
+		return &h->node->not_ready_reason;
+
+	return h->foreign_config.msg[0] ? &h->foreign_config : &h->node->degraded_reason;
+}
+
 /* Return: why the node is not ready, borrowed; NULL: it is ready. */
 static const char *get_node_not_ready_reason(const struct health *h)
 {
 	const struct node *n = h->node;
+	const char *fault = get_node_fault(h)->msg;
 
-	if (n->not_ready_reason.msg[0])
-		return n->not_ready_reason.msg;
-	if (n->network_unavailable_reason.msg[0] && !h->has_cleared_unavailable &&
-	    h->patch_error.msg[0])
+	if (!n->not_ready_reason.msg[0] && n->network_unavailable_reason.msg[0] &&
+	    !h->has_cleared_unavailable && h->patch_error.msg[0])
 		return h->patch_error.msg;
 
-	return n->degraded_reason.msg[0] ? n->degraded_reason.msg : NULL;
+	return *fault ? fault : NULL;
 }
 
 static unsigned int serve_health_page(void *ctx, const char *, const char *url, char **ret)
@@ -234,14 +243,16 @@ static void check_network_unavailable(struct health *h)
 static void on_node_condition_timer(struct ev_loop *loop, ev_timer *t, int)
 {
 	struct health *h = t->data;
-	const struct err *why = h->node->not_ready_reason.msg[0] ? &h->node->not_ready_reason
-								 : &h->node->degraded_reason;
+	const struct err *why;
 
 	if (h->stopping) {
 		ev_break(loop, EVBREAK_ALL);
 		return;
 	}
-	pod_network_log_earlier_config(h->node->settings->cni_conf_dir);
+	if (pod_network_check_first_config(h->node->settings->cni_conf_dir, &h->foreign_config) ==
+	    0)
+		h->foreign_config = (struct err){ 0 };
+	why = get_node_fault(h);
 	if (strcmp(why->msg, h->logged_reason.msg) != 0) {
 		if (why->msg[0])
 			log_warning("this node is not ready: %s", why->msg);
@@ -294,6 +305,7 @@ int health_server_open(const struct node *node, struct metrics *m, struct health
 	metrics_register(m, table, h);
 	ev_timer_init(&h->timer, on_node_condition_timer, 0., 0.);
 	h->timer.data = h;
+	(void)pod_network_check_first_config(node->settings->cni_conf_dir, &h->foreign_config);
 	timer_restart(h->node->loop, &h->timer, CHECK_S);
 	*ret = h;
 

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
-#include <limits.h>
 #include <net/if.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -21,6 +20,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/config-dir.h"
+#include "lib/cni/config-file.h"
 #include "lib/cni/config-keys.h"
 #include "lib/kernel/kernel-options.h"
 #include "lib/kernel/sysctl.h"
@@ -242,25 +242,42 @@ int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e
 	return r;
 }
 
-void pod_network_log_earlier_config(const char *dir)
+/* Whether a plugin's config is heddle's for pods, or that of Multus, which delegates to it. */
+static bool leads_to_pod_network(const json_t *plugin)
 {
-	static char logged[NAME_MAX + 1] = CNI_PODS_FILE;
-	AUTO_FREE char *found = NULL;
-	const char *first;
+	const char *type = json_text(plugin, "type");
 
-	if (cni_find_first_config(dir, &found, NULL) < 0)
-		return;
-	first = found && strcmp(found, CNI_PODS_FILE) < 0 ? found : CNI_PODS_FILE;
-	if (strcmp(first, logged) == 0)
-		return;
-	snprintf(logged, sizeof(logged), "%s", first);
-	if (strcmp(first, CNI_PODS_FILE) == 0)
-		log_info(CNI_PODS_FILE " sorts first in %s: new pods use heddle", dir);
-	else
-		log_warning("%s sorts before " CNI_PODS_FILE
-			    " in %s, so the runtime attaches pods with that file: unless it "
-			    "delegates to heddle, remove it and restart the pods",
-			    first, dir);
+	if (strcmp(type, "overlay") == 0)
+		return strcmp(json_text(plugin, "network"), PODS_NETWORK) == 0;
+
+	return strcmp(type, PODS_BRIDGE) == 0 || strcmp(type, "multus") == 0 ||
+	       strcmp(type, "multus-shim") == 0;
+}
+
+int pod_network_check_first_config(const char *dir, struct err *e)
+{
+	AUTO_FREE char *first = NULL, *path = NULL;
+	AUTO_JSON json_t *conf = NULL;
+	const json_t *plugin;
+	size_t i;
+
+	if (cni_find_first_config(dir, &first, NULL) < 0 || !first ||
+	    strcmp(first, CNI_PODS_FILE) >= 0)
+		return 0;
+	path = xasprintf("%s/%s", dir, first);
+	conf = config_file_load(AT_FDCWD, path);
+	config_keys_normalize(conf);
+	if (leads_to_pod_network(conf))
+		return 0;
+	json_array_foreach(json_object_get(conf, "plugins"), i, plugin)
+		if (leads_to_pod_network(plugin))
+			return 0;
+
+	return err_msg(e, EEXIST,
+		       "the CNI config %s sorts before " CNI_PODS_FILE
+		       ", so pods start on another network, without NetworkPolicies: remove that "
+		       "file on the node, and restart its pods",
+		       first);
 }
 
 /* Whether an interface has an address of @family that is not link-local. */

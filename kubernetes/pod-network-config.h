@@ -58,10 +58,10 @@ int pod_network_write_conflist(const char *dir, const json_t *doc, struct err *e
 int pod_network_publish_conflist(const char *dir, const char *bridge, json_t *doc, struct err *e);
 
 /*
- * Log a warning, once for each change, if the runtime prefers another file in @dir to heddle's, which
- * need not exist yet.  That is no error, as Multus relies on it.
+ * Return: -EEXIST if the runtime prefers another network's file in @dir to heddle's, which need not
+ * exist yet; otherwise 0.  A file with Multus or with heddle's plugin is not another network's.
  */
-void pod_network_log_earlier_config(const char *dir);
+int pod_network_check_first_config(const char *dir, struct err *e);
 
 /* Replace a file on the host atomically. */
 int replace_host_file(const char *dir, const char *name, const void *bytes, size_t len, mode_t mode,

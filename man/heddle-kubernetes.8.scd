@@ -34,6 +34,9 @@ the message has the node's addresses in the overlay.
 If _encrypt = all_ makes netd refuse an unencrypted pod network, only _/readyz_ and this condition fail. CNI STATUS still succeeds and
 _NetworkUnavailable_ stays false, so running pods are not evicted, but pods that are scheduled to the node do not start.
 
+The same two fail while another CNI config sorts before _10-heddle.conflist_, unless it has Multus or heddle's plugin. Pods then start on that
+file's network, without NetworkPolicies.
+
 The message also names a pod CIDR that differs from the overlay's subnets, which does not affect readiness. The agent compares _pod-cidr_, or
 else kubeadm's _podSubnet_, which it reads once after it starts.
 

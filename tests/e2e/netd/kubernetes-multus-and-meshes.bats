@@ -3,7 +3,7 @@
 #
 # A Kubernetes node that heddle shares with Multus, CRI-O and a service mesh.  Their calls and edits are replayed.
 #
-# covers: kubernetes/{pod-network-config.*,install-plugins.c,policy/agent.c} plugins/chained/policy.c lib/cni/gc-running.*
+# covers: kubernetes/{pod-network-config.*,install-plugins.c,health-server.c,policy/agent.c} plugins/chained/policy.c lib/cni/gc-running.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
@@ -107,6 +107,28 @@ pods_survive_gc() {
 	agent_start a
 	agents_ready a
 	list_has "$kept"' and .disableGC and .plugins[0].type == "heddle-bridge"'
+}
+
+@test "behind another network's file only heddle's readiness fails, and behind Multus or a copy of the conflist nothing does" {
+	local first=$CONF_DIR/10-flannel.conflist filter
+	put_first() { on_host a sh -ec 'jq "$1" "$2" >"$3.new"; mv "$3.new" "$3"' sh "$1" "$LIST" "$first"; }
+	KIND=routes
+	routed_node a 10.244.1.0/24 "InternalIP=$(host_ip a)"
+	on_host a tee "$first" <<<'{"cniVersion": "1.0.0", "name": "cbr0", "plugins": [{"type": "flannel"}]}'
+	agent_start a
+	wait_for condition_is a 'False: the CNI config 10-flannel.conflist sorts before*remove that file*'
+	not agent_ready a
+	wait_for network_is a False
+	call STATUS one
+
+	for filter in '{type: "multus-shim"}' '{plugins: [{type: "multus"}]}' '.plugins += [{type: "istio-cni"}]'; do
+		put_first "$filter"
+		agents_ready a
+		put_first '{plugins: [{type: "overlay", network: "other"}]}'
+		wait_for not agent_ready a
+	done
+	on_host a rm "$first"
+	wait_for condition_is a 'True: *'
 }
 
 @test "bandwidth annotations limit a pod from its first bytes" {

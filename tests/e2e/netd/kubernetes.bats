@@ -33,12 +33,8 @@ pod() {
 	api PATCH nodes/c/status '{"status": {"conditions": [{"type": "Ready", "status": "True"}, {"type": "NetworkUnavailable", "status": "True"}]}}' >/dev/null
 	# The API server accepts such a pod, which must not hide the others.
 	api POST pods '{"metadata": {"name": "odd", "namespace": "shop", "annotations": {"a": "\u0000", "\u0000": ""}}, "spec": {}}' >/dev/null
-	on_host b touch /etc/cni/1-k8s.conflist # minikube's
 	agent_start a b c
 	agents_ready a b c
-	wait_for grep -q '1-k8s.conflist sorts before 10-heddle.conflist' "$BATS_TEST_TMPDIR/b-agent.log"
-	[[ $(<"$BATS_TEST_TMPDIR/a-agent.log") != *sorts* ]]
-	on_host b rm /etc/cni/1-k8s.conflist
 	wait_for knows a "a b c"
 	wait_for knows c "a b c"
 	on_host b jq -e '.plugins[0] | .type == "overlay" and .network == "pods"' /etc/cni/10-heddle.conflist
@@ -150,7 +146,6 @@ traced() {
 	api_node a
 	agent_start a
 	wait_for says "remove the CNI config 1-k8s.conflist"
-	grep '1-k8s.conflist sorts before' "$log"
 	not network_is a True
 	run doctor
 	[[ $output == *"1-k8s.conflist sorts before"* && $output == *"1-k8s.conflist in /etc/cni still names it"* ]]

@@ -216,29 +216,23 @@ static int repair_all_pods(struct pass *p, struct err *e)
 	return pod_registry_each(p->repair->socket_path, lock_and_repair_pod, p, e);
 }
 
-/*
- * Restores the chain that marks packets for INPUT, and appends the command that FORWARD needs to @note.
- * The plugins add the accept rules with the node's iptables, which the agent's image lacks.
- */
-static void check_iptables_chains(struct nl *nft, uint8_t family, char *note, size_t size)
+/* Restores the accept rules in FORWARD and INPUT, which must not open Docker's bridges to pods. */
+static int restore_accept_rules(struct nl *nft, uint8_t family, struct err *e)
 {
-	const struct nft_table table = { .family = family, .name = "filter" };
-	const struct nft_chain input = { &table, "INPUT" }, forward = { &table, "FORWARD" };
-	struct coexist_view view;
-	uint32_t mark;
+	struct coexist c = {
+		.nl = nft, .family = family, .chain = "FORWARD", .lacks_iptables = true
+	};
+	int r = ruleset_get_mark(nft, 0, &c.mark, e);
 
-	if (ruleset_get_mark(nft, 0, &mark, NULL) < 0)
-		return;
-	if (coexist_find_default_drop(nft, &input, mark, &view, NULL) == 0 && view.has_mark_rule)
-		(void)ruleset_ensure(nft, &ruleset_input, NULL);
-	if (coexist_find_default_drop(nft, &forward, mark, &view, NULL) == 0 &&
-	    view.drops_by_default && !view.has_mark_rule)
-		text_append(note, size, "; ",
-			    "FORWARD drops by default and lacks heddle's accept rule, so the pods' "
-			    "%s traffic may be cut off: run `%s -I %s %zu -m mark --mark 0x%x/0x%x "
-			    "-j ACCEPT` on the node",
-			    ip_family_name(family), family == AF_INET ? "iptables" : "ip6tables",
-			    view.wanted_chain, view.wanted_position, mark, mark);
+	if (r == 0)
+		r = docker_bridges_sync(nft, family, e);
+	if (r == 0)
+		r = coexist_add_mark_rule(&c, e);
+	c.chain = "INPUT";
+	if (r == 0)
+		r = coexist_add_mark_rule(&c, e);
+
+	return r;
 }
 
 static void on_repair_timer(struct ev_loop *loop, ev_timer *t, int)
@@ -252,8 +246,10 @@ static void on_repair_timer(struct ev_loop *loop, ev_timer *t, int)
 	    nl_open(NETLINK_ROUTE, &p.route_nl, &e) < 0 || repair_all_pods(&p, &e) < 0)
 		p.failure = e;
 	for (int v6 = 0; v6 < 2; v6++)
-		if (p.has_family[v6])
-			check_iptables_chains(p.nft, v6 ? AF_INET6 : AF_INET, note, sizeof(note));
+		if (p.has_family[v6] &&
+		    restore_accept_rules(p.nft, v6 ? AF_INET6 : AF_INET, &e) < 0)
+			p.failure = e;
+	p.must_retry |= p.failure.errnum == EAGAIN;
 	nl_close(p.nft);
 	nl_close(p.route_nl);
 	if (p.failure.msg[0])

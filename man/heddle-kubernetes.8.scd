@@ -40,21 +40,17 @@ file's network, without NetworkPolicies.
 The message also names a pod CIDR that differs from the overlay's subnets, which does not affect readiness. The agent compares _pod-cidr_, or
 else kubeadm's _podSubnet_, which it reads once after it starts.
 
-The message also reports a chain *FORWARD* that drops by default and lacks heddle's accept rule, if the node has pods. Readiness does not
-change, because rules of your own may accept their traffic.
-
 # FLUSHED RULES
 
 The agent restores the nftables rules of running pods when it starts, when a rule is deleted, and every 30 seconds. The
-protection of 127.0.0.0/8, anti-spoofing and NetworkPolicies come first, and then the accept mark and the _hostPort_ mappings. With
+protection of 127.0.0.0/8, anti-spoofing and NetworkPolicies come first, and then the accept mark, the _hostPort_ mappings and the accept rules in iptables. With
 _network: routes_, masquerading and the mark for other nodes' connections return within ten seconds. A *heddle-repair*(8) on the same node
 does not conflict with the agent. The agent does not restore:
 
 - the rules of pods that the plugins of 2.7.0 or earlier have started or last repaired. _HeddleReady_ names those that have lost them. Delete these pods, or run
   *heddle repair* from this release's static archive on the node;
 - the rules of plugins that others have appended to the conflist;
-- the routing of replies by their uplink (*heddle-portmap*(8)), unless a plugin has set it up before, because the agent cannot write sysctls;
-- the accept rule in iptables, because the image has no *iptables* program.
+- the routing of replies by their uplink (*heddle-portmap*(8)), unless a plugin has set it up before, because the agent cannot write sysctls.
 
 Anti-spoofing then permits the MAC address that the pod has at that time, so that a change by *tuning* keeps working. A pod with *NET_ADMIN*
 can thus keep an address that it has chosen itself, unless another pod of the node has started with it.

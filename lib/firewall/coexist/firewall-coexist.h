@@ -16,8 +16,8 @@
  * gateway are marked by a chain that is created only then (ruleset_input).
  *
  * A chain has one such rule, until heddle is removed.  Netlink finds it within microseconds; the
- * iptables program runs only to insert or move it.  The program is needed because
- * iptables-nft can save only rules in its own encoding.
+ * iptables program runs only to insert or move it.  The program knows the encoding that the
+ * host's iptables-nft can save.  Kubernetes' agent lacks it, and writes the oldest encoding.
  *
  * Chains of the legacy iptables are not visible here: there the operator has to add
  * the rule (docs/nftables.md).
@@ -41,6 +41,7 @@ struct coexist {
 	uint32_t mark;	       /* one bit */
 	bool is_lenient_check; /* an engine's CHECK, see cni_check_is_strict() */
 	bool expects_drop;     /* act as if the policy were DROP already */
+	bool lacks_iptables; /* insert the rule over netlink, which needs nft_compat and xt_mark */
 };
 
 /**

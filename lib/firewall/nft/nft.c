@@ -406,6 +406,8 @@ void nft_del_chain(struct nft_batch *b, const struct nft_chain *chain)
 void nft_put_rule(struct nft_batch *b, const struct nft_chain *chain, const char *comment,
 		  struct nftnl_rule *rule)
 {
+	/* A rule with a position goes before the rule of that handle. */
+	const uint16_t append = nftnl_rule_is_set(rule, NFTNL_RULE_POSITION) ? 0 : NLM_F_APPEND;
 	struct nlmsghdr *nlh;
 
 	if (b->chain_uses) {
@@ -414,7 +416,7 @@ void nft_put_rule(struct nft_batch *b, const struct nft_chain *chain, const char
 		nftnl_rule_free(rule);
 		return;
 	}
-	nlh = put_nft_object_message(b, NFT_MSG_NEWRULE, NLM_F_CREATE | NLM_F_APPEND, chain->table,
+	nlh = put_nft_object_message(b, NFT_MSG_NEWRULE, NLM_F_CREATE | append, chain->table,
 				     "add a rule to chain", chain->name);
 	mnl_attr_put_strz(nlh, NFTA_RULE_TABLE, chain->table->name);
 	mnl_attr_put_strz(nlh, NFTA_RULE_CHAIN, chain->name);

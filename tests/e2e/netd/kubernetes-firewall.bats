@@ -370,19 +370,26 @@ ports_and_guard_return() {
 	wait_for connects lan "$(host_ip a)" 30080
 }
 
-@test "HeddleReady gives the commands for a FORWARD that has begun to drop, and stays true" {
+@test "pods keep working when FORWARD begins to drop, and its explicit rules decide first" {
+	local rule='-A FORWARD -m mark --mark 0x2000000/0x2000000 -j ACCEPT'
+	rules_are() { [[ $(on_host a "$1" -S FORWARD | tail -n +2) == "$(printf '%s\n' "${@:2}")" ]]; }
+	AGENT_PREFIX+=(env PATH=/nonexistent)
 	nodes_start routes a
 	pod_start web a 8080
 	wait_for host_port_works 8080
-	on_host a sh -ec 'iptables -A FORWARD -p udp --dport 9 -j DROP; iptables -A FORWARD -j REJECT; ip6tables -P FORWARD DROP'
-	wait_for condition_is a 'True: *run `iptables -I FORWARD 2 *run `ip6tables *'
-	agent_ready a
-	host_port_is_closed 8080
-	on_host a sh -ec "$(condition a | grep -oP 'run `\K[^`]+')"
+	on_host a sh -ec 'iptables -A FORWARD -s 192.0.2.1 -j DROP; iptables -A FORWARD -j DROP; ip6tables -P FORWARD DROP'
 	wait_for host_port_works 8080
-	wait_for has_no_note a
+	wait_for rules_are iptables '-A FORWARD -s 192.0.2.1/32 -j DROP' "$rule" '-A FORWARD -j DROP'
+
+	on_host a ip6tables -A FORWARD -s "$(host_ip6 lan)" -j DROP
+	wait_for not connects lan "$(host_ip6 a)" 8080
+	rules_are ip6tables "-A FORWARD -s $(host_ip6 lan)/128 -j DROP" "$rule"
+	# shellcheck disable=SC2086 # the rule's words
+	on_host a ip6tables ${rule/-A/-D}
+	on_host a ip6tables -D FORWARD -s "$(host_ip6 lan)" -j DROP
 
 	# The accept mark returns after a flush that leaves the chain.
 	on_host a nft delete table inet heddle
 	wait_for host_port_works 8080
+	wait_for has_no_note a
 }

@@ -113,6 +113,9 @@ _/run/heddle/pods/_
 	One file per pod, written by ADD and removed by DEL. The agent reads these files when it starts, and when it restores rules. The directory is next to the agent's
 	socket.
 
+_/run/heddle/policy.sock.isolated_
+	The directions in which each pod is isolated. An agent that finds its rules flushed closes these until the API server answers.
+
 # SEE ALSO
 
 *heddle*(8), *heddle-kubernetes*(8), *heddle-bridge*(8), *heddle-overlay*(8)

@@ -5,7 +5,8 @@
  *	API server ── objects ──> policy ── elements ──> table inet heddle_policy
  *	plugin `policy` ── addresses of a pod that starts ──┘
  *
- * The tables of a previous process stay in force until all objects have been listed. Changes from
+ * The tables of a previous process stay in force until all objects have been listed. If they are lost
+ * before that, the pods that they isolated are closed; a file beside the socket lists them. Changes from
  * one iteration of the event loop are written together, before the loop sleeps. The tables are
  * reconciled on nftables notifications and every 30 s, or less often if that is expensive. A large
  * policy takes several iterations (pod-policy-model.h).

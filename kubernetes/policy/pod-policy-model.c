@@ -132,7 +132,8 @@ static struct policy_chain *select_policy_chain_for_pod(struct policy *p,
 	FILE *f, *hash_input;
 	int n = 0;
 
-	if (!pod->facts.is_on_this_node || !runs)
+	if (!pod->facts.is_on_this_node || !runs ||
+	    (!is_known_from_api && pod->is_open_while_new[direction]))
 		return NULL;
 	/* The name is a hash of everything that the rules and the comment depend on. */
 	hash_input = xcheck_alloc(open_memstream(&hashed, &hashed_len));

@@ -83,6 +83,7 @@ struct policy_pod {
 	struct policy_iface *ifaces;
 	bool attached_by_plugin; /* attached by the plugin: ignore the API's addresses, which may be stale */
 	bool has_earlier_policies; /* the policies that predate the pod are known */
+	bool is_open_while_new[2]; /* by direction: not isolated in the state POLICY_POD_NEW */
 	bool br_netfilter_checked; /* br_netfilter is enabled on its bridges, if any (ruleset.h) */
 	/* policy_find_bridge_ports() has tried to find its bridge port */
 	bool bridge_port_searched;

@@ -3,7 +3,7 @@
 #
 # A Kubernetes node whose ruleset is flushed, or whose chain FORWARD drops by default
 #
-# covers: kubernetes/{pod-repair,pod-routes}.c plugins/chained/policy.c lib/cni/pod-registry.* tests/stored/pod-2.json
+# covers: kubernetes/{pod-repair,pod-routes,policy/agent}.c plugins/chained/policy.c lib/cni/pod-registry.* tests/stored/{pod-2,isolated-1}.json
 #
 #	the nodes a and b, and the machine lan, are on one Ethernet segment
 
@@ -156,6 +156,36 @@ ports_and_guard_return() {
 	host_port_is_closed 8080
 	kill -CONT "$API_PID"
 	wait_for host_port_works 8080
+}
+
+@test "a flush before the agent's first list closes the isolated directions of pods, and no others" {
+	nodes_start routes a
+	pod_start web a
+	pod_start client a
+	pod_start other a
+	on_host a curl -sSf -m 60 "$API/apis/networking.k8s.io/v1/namespaces/shop/networkpolicies" -d '{"metadata": {"name": "web", "namespace": "shop"},
+		"spec": {"podSelector": {"matchLabels": {"app": "web"}}, "ingress": [{"from": [{"podSelector": {"matchLabels": {"app": "client"}}}]}]}}' >/dev/null
+	wait_for misses_pod other web
+	wait_for on_host a cmp /run/heddle/policy.sock.isolated "$TOP_DIR/tests/stored/isolated-1.json"
+	agent_kill
+	kill -STOP "$API_PID"
+	agent_run a
+	wait_for on_host a curl -sf -m 60 http://127.0.0.1:4795/livez
+	reaches_pod client web
+
+	flush
+	wait_for misses_pod other web
+	reaches_pod web other
+	reaches_pod other client
+	agent_kill
+	flush
+	wait_for reaches_pod other web
+	agent_run a
+	wait_for misses_pod other web
+
+	kill -CONT "$API_PID"
+	wait_for reaches_pod client web
+	misses_pod other web
 }
 
 @test "a pod keeps the MAC address that tuning has given it, but not one that it has taken from another pod" {

@@ -98,9 +98,9 @@ a TCP keepalive or the application ends them:
 - A connection that was denied for a while resumes only when its client sends. A client that only listens gets nothing more.
 - After *kubectl delete --force*, no selector matches the pod. Its FIN is dropped, so the server's end stays open.
 
-Other nodes know a pod only by its _status.podIP_. If a Pod stays _Running_ in the API server after its DEL, as when its teardown is stuck, *a
-new pod that gets its address has its access on other nodes* until that status changes. The overlay reuses an address after 60 seconds at
-the earliest.
+Other nodes know a pod only by its _status.podIP_. If two Pods have the same one, as when a teardown is stuck, it counts for the Pod that got it
+last. In an agent's first list, that is the one with the later _status.startTime_. Until the kubelet reports the new pod's address, about a second
+after its start, that pod has the old one's access on other nodes.
 
 # KEYS
 

@@ -10,6 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 
 void policy_rules_append(struct policy_rules *to, const struct policy_rule *allow_rule)
@@ -463,6 +464,7 @@ static int parse_pod_status(const struct jnode *n, struct pod_facts *f, struct e
 
 	if (!jn_get(n, "status", &status))
 		return 0;
+	snprintf(f->start_time, sizeof(f->start_time), "%s", json_text(status.json, "startTime"));
 	r = jn_get_str(&status, "phase", &phase, e);
 	if (r == 0)
 		r = parse_pod_ip(&status, "podIP", f, e);

@@ -94,6 +94,7 @@ struct pod_facts {
 	struct pod_port *ports; /* owned */
 	size_t n_ports;
 	struct ip_addr ips[2];	/* IPv4, IPv6; unset: none yet */
+	char start_time[24];	/* status.startTime, in RFC 3339 and UTC; "": none */
 	bool is_on_this_node;	/* scheduled to this node */
 	bool subject_to_policy; /* not hostNetwork, and not terminated */
 	bool is_unparsable;	/* its latest version cannot be parsed: no labels, no ports */

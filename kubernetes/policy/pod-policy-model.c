@@ -190,6 +190,29 @@ static bool holds_pod_addresses(const struct policy_set *s)
 	return s->kind == POLICY_PODS || s->kind == POLICY_NAMED;
 }
 
+static uint32_t hash_pod_address(const struct policy_pod *pod, size_t v6)
+{
+	return hash_table_fnv1a(pod->facts.ips[v6].bytes, ip_size(pod->facts.ips[v6].family));
+}
+
+/* Whether the address in a pod's status is stale, because a later pod has it too. */
+static bool has_lost_address(const struct policy *p, const struct policy_pod *pod, size_t v6)
+{
+	struct hash_node *n = hash_table_find(&p->pods_by_address[v6], hash_pod_address(pod, v6));
+
+	for (; n && !pod->attached_by_plugin; n = hash_table_find_next(n)) {
+		const struct policy_pod *other = HASH_ENTRY(struct policy_pod, by_address, n - v6);
+
+		if (ip_equal(&other->facts.ips[v6], &pod->facts.ips[v6]) &&
+		    (other->address_serial > pod->address_serial ||
+		     (other->address_serial == pod->address_serial &&
+		      strcmp(other->facts.start_time, pod->facts.start_time) > 0)))
+			return true;
+	}
+
+	return false;
+}
+
 /* Add a pod's addresses to a POLICY_PODS or POLICY_NAMED set, if it matches. */
 static void add_pod_ips_to_policy_set(struct policy *p, struct policy_pod *pod,
 				      const struct policy_set *s)
@@ -203,7 +226,7 @@ static void add_pod_ips_to_policy_set(struct policy *p, struct policy_pod *pod,
 		for (uint32_t v6 = 0; v6 < 2; v6++) {
 			struct nft_value ip = { 0 };
 
-			if (!ip_is_set(&iface->ips[v6]))
+			if (!ip_is_set(&iface->ips[v6]) || has_lost_address(p, pod, v6))
 				continue;
 			nft_value_append_ip(&ip, &iface->ips[v6]);
 			if (s->kind == POLICY_PODS)
@@ -628,9 +651,31 @@ static void refresh_pod_rules(struct policy *p, struct policy_pod *pod)
 		free_pod_record(p, pod);
 }
 
+/* Add a pod to @p->pods_by_address or remove it, and update the other pods with its addresses. */
+static void index_pod_addresses(struct policy *p, struct policy_pod *pod, bool add)
+{
+	for (size_t v6 = 0; pod->facts.subject_to_policy && v6 < 2; v6++) {
+		struct hash_table *table = &p->pods_by_address[v6];
+		const uint32_t hash = hash_pod_address(pod, v6);
+		struct hash_node *own = &pod->by_address[v6], *n;
+
+		if (!ip_is_set(&pod->facts.ips[v6]))
+			continue;
+		if (add)
+			hash_table_add(table, own, hash);
+		else
+			hash_table_remove(table, own);
+		for (n = hash_table_find(table, hash); n; n = hash_table_find_next(n))
+			if (n != own && p->initial_list_done)
+				recompute_pod_nft_elements(p, HASH_ENTRY(struct policy_pod,
+									 by_address, n - v6));
+	}
+}
+
 /* A deleted pod that is still attached keeps running, and keeps its chains. */
 static void mark_pod_deleted(struct policy *p, struct policy_pod *pod)
 {
+	index_pod_addresses(p, pod, false);
 	pod->state = POLICY_POD_GONE;
 	remove_pod_ifaces(pod, "");
 	refresh_pod_rules(p, pod);
@@ -682,8 +727,13 @@ static int add_or_update_pod(struct policy *p, const char *namespace, const char
 						f.static_pod_uid);
 	if (!pod)
 		pod = create_pod_record(p, namespace, name);
+	index_pod_addresses(p, pod, false);
+	if (p->initial_list_done &&
+	    !(ip_equal(&pod->facts.ips[0], &f.ips[0]) && ip_equal(&pod->facts.ips[1], &f.ips[1])))
+		pod->address_serial = ++p->last_address_serial;
 	pod_policy_fields_clear(&pod->facts);
 	pod->facts = f;
+	index_pod_addresses(p, pod, true);
 	pod->state = POLICY_POD_KNOWN;
 	pod->bridge_port_searched = false;
 	if (!pod->attached_by_plugin)
@@ -701,7 +751,8 @@ const struct policy_pod *policy_find_pod_by_ip(const struct policy *p, const str
 	for (const struct policy_pod *pod = p->pods; pod; pod = pod->next)
 		for (const struct policy_iface *iface = pod->ifaces; iface; iface = iface->next)
 			if (pod->facts.subject_to_policy &&
-			    ip_equal(&iface->ips[ip->family == AF_INET6], ip))
+			    ip_equal(&iface->ips[ip->family == AF_INET6], ip) &&
+			    !has_lost_address(p, pod, ip->family == AF_INET6))
 				return pod;
 
 	return NULL;
@@ -936,6 +987,8 @@ void policy_model_free(struct policy *p)
 	free(p->sets.list);
 	hash_table_clear(&p->sets.by_name);
 	hash_table_clear(&p->pods_by_name);
+	hash_table_clear(&p->pods_by_address[0]);
+	hash_table_clear(&p->pods_by_address[1]);
 	elements_free_nft_cache(&p->elements);
 	json_decref(p->namespace_labels);
 	free(p->own_node_name);

@@ -29,6 +29,9 @@
  * the API says meanwhile; until it is reported, they deny everything. hostNetwork pods have no
  * policies and match no selector.
  *
+ * A Pod's status can keep an address that another pod has by now. The address then counts only for the
+ * Pod that got it last or, in the first list, that started last.
+ *
  * This module does no I/O; ruleset.h writes to the kernel.
  */
 #ifndef POD_POLICY_MODEL_H
@@ -75,7 +78,9 @@ enum policy_pod_state {
 
 /* Pods may share a name: the one in the API, and others that run before or after it. */
 struct policy_pod {
-	struct hash_node by_name;
+	struct hash_node by_name, by_address[2];
+	uint64_t
+		address_serial; /* orders the changes of @facts.ips; 0: none since the first list */
 	struct policy_pod *next;
 	char *namespace, *name;
 	enum policy_pod_state state;
@@ -100,6 +105,8 @@ struct policy {
 	struct network_policy *policies;
 	struct policy_pod *pods;
 	struct hash_table pods_by_name;
+	struct hash_table pods_by_address[2]; /* running pods of the API, by @facts.ips */
+	uint64_t last_address_serial;
 	struct policy_sets sets;
 	struct policy_chain *chain_list;
 	struct nft_element_table elements;

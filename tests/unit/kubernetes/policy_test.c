@@ -9,6 +9,7 @@
 #include "kubernetes/policy/evaluate.h"
 #include "kubernetes/policy/namespace-limits.h"
 #include "lib/base/err.h"
+#include "lib/base/memory.h"
 #include "tests/unit/policy_packets.h"
 #include "tests/unit/policy_reference.h"
 #include "tests/unit/seeds.h"
@@ -198,6 +199,59 @@ static void attach_pod(struct policy *p, const char *id, const char *name, const
 
 	assert_int_equal(ip_parse(ip, &a.ips[0]), 0);
 	policy_attach_pod(p, &a);
+}
+
+static void admit_clients(struct policy *p)
+{
+	put_object(
+		p, POLICY_POLICY,
+		"{'metadata': {'namespace': 'shop', 'name': 'db'}, 'spec': {'podSelector': {}, "
+		"'ingress': [{'from': [{'podSelector': {'matchLabels': {'role': 'client'}}}]}]}}");
+}
+
+static void an_address_counts_for_the_pod_that_got_it_last(void **state)
+{
+	struct policy *p = create_policy_with_pods();
+
+	(void)state;
+	admit_clients(p);
+	put_pod(p, "shop", "next", CLIENT, "n2", "");
+	assert_false(connection_passes(p, CLIENT, DB, 5432));
+	put_pod(p, "shop", "client", CLIENT, "n2", "'role': 'client', 'changed': 'yes'");
+	assert_false(connection_passes(p, CLIENT, DB, 5432));
+
+	/* An allowed pod is not held back by a stale one. */
+	put_pod(p, "shop", "client", OTHER, "n2", "'role': 'client'");
+	assert_true(connection_passes(p, OTHER, DB, 5432));
+	put_pod(p, "shop", "next", OTHER, "n2", "");
+	assert_false(connection_passes(p, OTHER, DB, 5432));
+	policy_remove_kube_object(p, POLICY_POD, "shop", "next");
+	assert_true(connection_passes(p, OTHER, DB, 5432));
+	policy_model_free(p);
+}
+
+static void in_the_first_list_an_address_counts_for_the_pod_that_started_last(void **state)
+{
+	(void)state;
+	for (int client_year = 2020; client_year <= 2022; client_year += 2) {
+		struct policy *p = create_policy();
+		AUTO_FREE char *client = xasprintf("{'metadata': {'namespace': 'shop', 'name': "
+						   "'a', 'labels': {'role': 'client'}}, "
+						   "'spec': {}, 'status': {'podIP': 'fd00::2', "
+						   "'startTime': '%d-01-01T00:00:00Z'}}",
+						   client_year);
+
+		put_pod(p, "shop", "db", "fd00::1", NODE, DB_LABELS);
+		put_object(p, POLICY_POD, client);
+		put_object(p, POLICY_POD,
+			   "{'metadata': {'namespace': 'shop', 'name': 'b'}, 'spec': {}, "
+			   "'status': {'podIP': 'fd00::2', 'startTime': '2021-01-01T00:00:00Z'}}");
+		admit_clients(p);
+		policy_finish_initial_sync(p);
+		assert_int_equal(connection_passes(p, "fd00::2", "fd00::1", 5432),
+				 client_year > 2021);
+		policy_model_free(p);
+	}
 }
 
 #define NEW_POD                                                                                    \
@@ -909,6 +963,8 @@ int main(void)
 		cmocka_unit_test(an_invalid_rule_allows_nothing),
 		cmocka_unit_test(an_ip_block_may_have_leading_zeros),
 		cmocka_unit_test(a_label_named_all_is_not_the_empty_selector),
+		cmocka_unit_test(an_address_counts_for_the_pod_that_got_it_last),
+		cmocka_unit_test(in_the_first_list_an_address_counts_for_the_pod_that_started_last),
 		cmocka_unit_test(a_pod_is_isolated_until_its_policies_are_known),
 		cmocka_unit_test(a_pod_may_be_attached_before_its_binding_is_seen),
 		cmocka_unit_test(a_deleted_pod_stays_protected_while_it_runs),

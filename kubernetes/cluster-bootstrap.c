@@ -169,6 +169,8 @@ static struct plan plan_bootstrap_as_member(const struct bootstrap_view *v)
 {
 	const char *id = json_text(v->cluster_status, "id"), *deleted_node_name;
 
+	if (json_is_true(json_object_get(v->cluster_status, "locked_out")))
+		return (struct plan){ .step = PLAN_LEAVE };
 	if (!v->secret)
 		return (struct plan){ .step = PLAN_RESTORE };
 	/* A node may bring a disk from another cluster, whose key must not get into the Secret. */

@@ -18,7 +18,10 @@
  *
  * The Secret may be deleted or corrupted. Members have its key and restore it. So a node without a
  * cluster waits for possible members before it creates a new cluster, and no member leaves unless
- * the Secret has a different key.
+ * the Secret has a different key or the member is locked out.
+ *
+ * A node that the cluster has forgotten leaves, and joins as a new member. Its addresses belong to
+ * others by then, so the leave is not forced: netd refuses it until the last pod with one is gone.
  *
  * Writes that need a single winner (creating the Secret, becoming the founder, the founder's first
  * entry) are compare-and-swap on the resourceVersion.
@@ -43,10 +46,10 @@ enum plan_step {
 	PLAN_WRITE_ENTRY,  /* Secret: write this node's entry */
 	PLAN_FOUND,	   /* netd: create the cluster */
 	PLAN_JOIN,	   /* netd: join the existing members */
-	PLAN_LEAVE,	   /* netd: leave a cluster that is not the Secret's */
-	PLAN_ADMIT,	   /* netd: import the key, to admit other nodes */
-	PLAN_NETWORK,	   /* netd: create the pod network */
-	PLAN_SERVE,	   /* steady state */
+	PLAN_LEAVE, /* netd: leave a cluster that is not the Secret's, or has forgotten this node */
+	PLAN_ADMIT, /* netd: import the key, to admit other nodes */
+	PLAN_NETWORK, /* netd: create the pod network */
+	PLAN_SERVE,   /* steady state */
 };
 
 struct bootstrap_view {

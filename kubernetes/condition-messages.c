@@ -22,8 +22,7 @@ int condition_check_netd_ready(const json_t *status, const char *namespace, stru
 
 	if (json_is_true(json_object_get(status, "ready")))
 		return 0;
-	if (json_object_get(cluster, "copy_of") ||
-	    json_is_true(json_object_get(cluster, "locked_out")))
+	if (json_object_get(cluster, "copy_of"))
 		return err_msg(e, EAGAIN,
 			       "%s. In Kubernetes, run rm -r /var/lib/heddle/netd on this node and "
 			       "reboot it; it then joins by itself",

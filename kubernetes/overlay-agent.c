@@ -379,6 +379,18 @@ static void on_join_response(void *ctx, int r, json_t *, const struct err *e)
 	on_bootstrap_step_response(ctx, r, NULL, &why);
 }
 
+static void on_leave_response(void *ctx, int r, json_t *, const struct err *e)
+{
+	struct err why = *e;
+
+	if (r < 0 && e->cni_code == CNI_E_CONFIG)
+		err_msg(&why, -r,
+			"this node must join again, with new addresses: delete its pods, or reboot "
+			"it (%s)",
+			e->msg);
+	on_bootstrap_step_response(ctx, r, NULL, &why);
+}
+
 static void join_netd_cluster(struct agent *a, const struct bootstrap_view *v)
 {
 	AUTO_JSON json_t *seeds = bootstrap_list_seeds(v), *chosen_seeds = json_array();
@@ -626,7 +638,7 @@ static const char *const step_descriptions[] = {
 	[PLAN_WRITE_ENTRY] = "this node records its membership in the Secret",
 	[PLAN_FOUND] = "this node founds the cluster",
 	[PLAN_JOIN] = "this node joins the cluster",
-	[PLAN_LEAVE] = "this node leaves a cluster that does not match the shared Secret",
+	[PLAN_LEAVE] = "this node leaves its former cluster, to join that of the shared Secret",
 	[PLAN_ADMIT] = "this node imports the cluster key to admit other nodes",
 	[PLAN_NETWORK] = "this node creates the pods' network",
 	[PLAN_SERVE] = "this node is in the pods' network",
@@ -667,7 +679,7 @@ static void execute_bootstrap_step(struct agent *a, const struct plan *p,
 		join_netd_cluster(a, v);
 		break;
 	case PLAN_LEAVE:
-		call_netd(a, "leave", NULL, REQUEST_S, on_bootstrap_step_response);
+		call_netd(a, "leave", NULL, REQUEST_S, on_leave_response);
 		break;
 	case PLAN_ADMIT:
 		call_netd(a, "admitter.open", build_cluster_key_params(a), REQUEST_S,

@@ -19,6 +19,7 @@ but no replies. NetworkPolicies, and rules that precede heddle's, still apply. T
 # NODES
 
 - A deleted node's addresses go to the others once it has been down for 30 seconds, and every other node is up or deleted too.
+- If such a node returns, it joins as a new member, with new addresses, once its earlier pods are gone.
 - A node that is reinstalled under its old name rejoins, even with another _podCIDR_ or while other nodes are down.
 - A rebooted node keeps its addresses, and becomes Ready when pods can start. With containerd 1.x it is Ready at once, and new pods wait.
 - If the Secret _heddle-cluster_, which holds the join key, is deleted or corrupted, a node restores it.

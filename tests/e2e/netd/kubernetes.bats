@@ -254,6 +254,33 @@ traced() {
 	wait_for all_see_all a b || { netd_ask a node.list; tail -n 20 "$BATS_TEST_TMPDIR/a-agent.log"; return 1; } >&2
 }
 
+@test "a forgotten node that returns joins again by itself, once its pods with old addresses are gone" {
+	local old
+	api_node a; api_node b
+	agent_start a b
+	agents_ready a b
+	old=$(netd_ask b status | jq -r .cluster.id)
+	container_new b old
+	pod ADD b old >/dev/null
+	agent_stop b
+	api DELETE nodes/b >/dev/null
+	# As the agent does half a minute later.
+	wait_for sees a b dead
+	netd_ask a node.forget "{\"node\": \"$old\", \"lost\": true}"
+
+	api_node b
+	agent_start b
+	wait_for condition_is b 'False: this node must join again*delete its pods*'
+	container_new b new
+	not pod ADD b new
+	pod DEL b old
+	agents_ready b
+	wait_for knows a "a b"
+	[[ $(netd_ask b status | jq -r .cluster.id) != "$old" ]]
+	pod ADD b new >/dev/null
+	wait_for host_reaches a "$(container_address b new 4)"
+}
+
 @test "more deleted nodes than netd forgets at once are all forgotten" {
 	local name lost=(n{1..9})
 	api_node a

@@ -33,7 +33,6 @@ static void the_reason_of_netd_gets_a_step_for_kubernetes(void **)
 		{ "{}", NULL },
 		{ "{\"locked_out\":false,\"draining\":false,\"numbers_ready\":true}", NULL },
 		{ "{\"copy_of\":\"10.0.0.2\"}", "rm -r /var/lib/heddle/netd" },
-		{ "{\"locked_out\":true,\"numbers_ready\":false}", "rm -r /var/lib/heddle/netd" },
 		{ "{\"draining\":true}", "kubectl -n net exec" },
 		{ "{\"numbers_ready\":false}", "kubectl -n net exec" },
 	};

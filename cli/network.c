@@ -10,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "host/networks/ignored-port-settings.h"
 #include "host/networks/private-networks.h"
 #include "host/repair/forward-guard.h"
 #include "cli/commands.h"
@@ -182,7 +181,6 @@ static int cmd_network_create(const struct host_conf *host_conf, struct command_
 	warn_if_default_pod_network(host_conf, &request.net);
 	overlay_warn_of_exposure(&request.net, NULL);
 	netd_config_warn_of_unapplied_encrypt(host_conf, &request.net);
-	port_settings_warn_if_ignored(&request.net);
 	network_log_warn_of_audit_without_list(&request.net);
 	setting_warn_about_outbound_addresses(&request.net);
 	if (!is_draft_conf_dir(host_conf))

@@ -105,11 +105,14 @@ network of Docker's or heddle's, it refuses the container's start if both of the
 - A program other than dockerd, docker-proxy or heddle listens on that port at 0.0.0.0 or ::, with the same protocol and address family. A socket
   that is bound to an interface does not count, nor does a UDP socket within _net.ipv4.ip_local_port_range_.
 
-With any other overlap, such as *-p 53:53/udp* beside a stub resolver at 127.0.0.53, the container starts and gets the connections, and *heddle
+A program that listens at one address at the container's start, or at a repair, keeps that address until the container stops. So *-p 53:53/udp*
+leaves 127.0.0.53 to a stub resolver, unless the container also has *-p 127.0.0.53:53:53/udp*.
+
+With any other overlap, the container starts and gets the connections, and *heddle
 doctor* warns. *docker network connect* of a running container is never refused, and a running container keeps its ports. If it runs on
 Docker's own macvlan and gets its ports by the connect, heddle leaves out those that would fail a start, and the driver logs them.
 
-To let containers take all ports, set *HEDDLE_DOCKER_TAKE_PORTS* for the driver. Running containers are not affected by its restart:
+To let such a container start and take the port, set *HEDDLE_DOCKER_TAKE_PORTS* for the driver. Running containers are not affected by its restart:
 
 ```
 # mkdir -p /etc/systemd/system/heddle-docker.service.d
@@ -211,7 +214,7 @@ At *docker network connect*, and at a start with Docker 28 and later, the driver
 the start. If the kernel lacks a feature that the rules need, or if heddle's resolver cannot start, the driver logs that and continues. At a start with Docker 27 and earlier,
 the driver adds the tables as soon as it sees the namespace, and the container's program may already run by then.
 
-With _ports=heddle_ a container has no spare. An overlay does not take that option, so create a second Docker network for it, with the same subnet, on each host, and attach the containers to that:
+With _ports=heddle_ a container has no spare. While a member runs 2.8.0, an overlay does not take that option. Then create a second Docker network for it, with the same subnet, on each host, and attach the containers to that:
 
 ```
 # docker network create -d heddle --ipam-driver heddle --ipam-opt network=shop --subnet 10.20.0.0/24 -o network=shop -o ports=heddle shop-direct

@@ -94,9 +94,6 @@ Each entry summarises the state in which the check passes. _/usr/share/doc/heddl
 *ports*
 	No other process or container uses a port that heddle has published.
 
-*engine-ports*
-	No port is open that the engine's settings would keep closed on its own bridge.
-
 *relay*
 	Your forward rules let the port relay serve IPv6 clients of IPv4-only containers (*heddle-portmap*(8)).
 

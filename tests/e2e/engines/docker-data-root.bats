@@ -58,28 +58,26 @@ docker_host_with_moved_root() {
 	on_host a install -D /dev/stdin /etc/docker/daemon.json <<<'{"data-root": "/var/lib/moved", "iptables": false, "ip6tables": false}'
 	DOCKERD_DATA_ROOT='' docker_host a
 }
-warns_of_iptables() { [[ $(heddle a network create "$1" 2>&1) == *'"iptables": false does not apply'* ]]; }
+is_relayed() { [[ $(connect b "$(host_ip a)" 8080) == '192.0.0.8 to '* ]]; }
 
 @test "a daemon.json with a byte-order mark and CRLF gives the same settings" {
 	docker_host_with_moved_root
 	on_host a sed -i '1s/^/\xef\xbb\xbf/; s/$/\r/' /etc/docker/daemon.json
 	connect_beside_macvlan
 	wait_for is_published
-	warns_of_iptables shop
+	is_relayed
 	wait_for has_no_findings
 }
 
-@test "with a daemon.json in UTF-16 containers work, create and doctor name the cause, and their command converts the file" {
+@test "with a daemon.json in UTF-16 ports obey the input rules, doctor names the cause, and its command converts the file" {
 	docker_host_with_moved_root
 	on_host a sh -ec 'cd /etc/docker; iconv -t UTF-16 daemon.json >saved; mv saved daemon.json'
 	connect_beside_macvlan
 	wait_for is_published
+	is_relayed
 	docker a rm -f web
 	[[ $(docker_findings) == "warning: heddle does not know dockerd's settings"*'daemon.json: the text is UTF-16'* ]]
-	capture heddle a network create shop
-	[[ $status == 0 && $errout == *'daemon.json: the text is UTF-16'* ]] || fail "a warning"
-	on_host a sh -c "$(cut -s -d '`' -f 2 <<<"$errout")"
-	warns_of_iptables mail
+	on_host a sh -c "$(docker_findings | cut -s -d '`' -f 2)"
 	wait_for has_no_findings
 
 	on_host a sed -i 's/}/,}/' /etc/docker/daemon.json

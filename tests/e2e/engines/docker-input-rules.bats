@@ -1,0 +1,104 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# docker-input-rules - where dockerd's firewall is off, the host's input rules decide who reaches a published port
+#
+# Host a runs Docker, and host b is another machine.
+#
+# covers: drivers/docker/input-rules.* tests/stored/input-rules-2.json
+
+# shellcheck disable=SC2154 # set by the library
+load ../../lib/cluster
+load ../../lib/engine
+
+RELAY=192.0.0.8
+
+setup() {
+	need_dockerd
+	command -v ufw >/dev/null || skip "no ufw: make deps-engines installs it"
+	hosts_setup
+	host_start a b
+	A=$(host_ip a) A6=$(host_ip6 a) B=$(host_ip b)
+	on_host a sh -ec 'cp -a /etc/ufw /etc/default /run; mount --bind /run/ufw /etc/ufw; mount --bind /run/default /etc/default'
+	on_host a ufw --force enable
+}
+teardown() { docker_teardown; hosts_teardown; }
+
+# server NAME NETWORK OPTION…
+server() {
+	run_tracked "$@"
+	listen "$1" 80
+}
+# answers COUNT PLACE PORT ADDRESS…: of the requests by TCP and by UDP
+answers() { (($(count_answers "${@:2}") == $1)); }
+
+@test "with iptables=false, ufw allow opens a port by TCP and UDP, also at one address, and an ingress list keeps DNAT" {
+	docker_host a --iptables=false
+	network_new a web --ipv6 --subnet fd61:1::/64
+	network_new a direct -o ports=heddle
+	server app web -p 8080:80 -p 8080:80/udp -p "$A:8081:80" -p "$A:8081:80/udp" -p "[$A6]:8081:80" -p "[$A6]:8081:80/udp"
+	server db direct -p 8082:80 -p 8082:80/udp
+	wait_for answers 4 a 8080 127.0.0.1 "$A"
+	answers 0 b 8080 "$A" "$A6"
+	answers 0 b 8081 "$A" "$A6"
+	answers 0 b 8082 "$A" "$A6"
+	capture heddle a why "$B" "$A:8080"
+	[[ $status != 0 && $out == *'ufw allow'*8080* ]] || fail "the rule that opens it"
+
+	on_host a ufw allow 8080:8082/tcp
+	on_host a ufw allow 8080:8082/udp
+	wait_for answers 4 b 8080 "$A" "$A6"
+	answers 4 b 8081 "$A" "$A6"
+	answers 4 b 8082 "$A" "$A6"
+	[[ $(connect b "$A" 8080) == "$RELAY to "* ]]
+	heddle a why "$B" "$A:8081"
+
+	# The port of one address leaves the others to the host.
+	on_host a ip address add 198.51.100.1/32 dev lo
+	on_host b ip route add 198.51.100.1 via "$A"
+	answers 0 b 8081 198.51.100.1
+
+	on_host a ufw delete allow 8080:8082/tcp
+	on_host a nft delete table inet heddle
+	heddle a repair
+	wait_for answers 1 b 8082 "$A"
+	answers 1 b 8080 "$A"
+	heddle a network update --allow-ingress "$B/32" web
+	[[ $(connect b "$A" 8080) == "$B to "* && $(connect b "$A" 8081) == "$B to "* ]]
+	docker a rm --force app db
+	wait_for has_no_elements a
+}
+
+@test "an overlay takes ports=heddle, and its ports obey ufw too" {
+	cluster_found a
+	docker_host a --iptables=false
+	heddle a network create --driver overlay -o ports=heddle shop
+	wait_for docker_has a shop
+	server app shop -p 8080:80 -p 8080:80/udp
+	wait_for answers 2 a 8080 "$A"
+	[[ $(at app ip -o link | wc -l) == 2 ]] || fail "a spare"
+	answers 0 b 8080 "$A"
+	on_host a ufw allow 8080
+	wait_for answers 2 b 8080 "$A"
+}
+
+@test "with ip6tables=false, ufw decides only for IPv6, and so it does for the stored sample of a result" {
+	local result
+	docker_host a --ip6tables=false
+	network_new a web --ipv6 --subnet fd61:1::/64
+	server app web -p 8090:80 -p 8090:80/udp
+	wait_for answers 2 b 8090 "$A"
+	[[ $(connect b "$A" 8090) == "$B to "* ]]
+	answers 0 b 8090 "$A6"
+	on_host a ufw allow 8090
+	wait_for answers 2 b 8090 "$A6"
+
+	# Only the sample has the port 8080.  The container and its interfaces are this run's.
+	result=$(on_host a sh -c 'echo /var/lib/cni/results/web-*')
+	on_host a cat "$result" | jq -c --slurpfile stored "$TOP_DIR/tests/stored/input-rules-2.json" \
+		'.capabilityArgs.portMappings += $stored[0].capabilityArgs.portMappings' >"$BATS_TEST_TMPDIR/result"
+	on_host a tee "$result" <"$BATS_TEST_TMPDIR/result"
+	heddle a repair
+	connects b "$A" 8080
+	not connects b "$A6" 8080
+}

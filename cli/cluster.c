@@ -174,10 +174,11 @@ static int confirm_cluster_key_loss(const struct host_conf *host_conf, const cha
 	    !json_is_true(json_object_get(subject, "last_key")) ||
 	    strcmp(json_text(subject, "state"), "alive") == 0)
 		return 0;
-	question =
-		xasprintf("Only node %s holds the cluster's key: without it no host can join any "
-			  "more.\nForget it, and the key? [y/N] ",
-			  node);
+	question = xasprintf(
+		"Only node %s holds the cluster's key: without it no host can join any "
+		"more.\nShould its host start later, heddle key seal there rescues the key.\n"
+		"Forget it, and the key? [y/N] ",
+		node);
 
 	if (!command_confirm(question))
 		return err_msg(e, ECANCELED, "node %s is not forgotten", node);
@@ -270,35 +271,8 @@ static int cmd_node_forget(const struct host_conf *host_conf, struct command_lin
 		return 0;
 	}
 	command_report_at_terminal(line, "Node %s is forgotten.", line->argv[0]);
-	notice_advise(xasprintf("node %s still has the gossip key, so its host can return. Only a "
-				"rotation revokes that key",
-				line->argv[0]),
-		      ": ", "heddle key rotate add, then use, then remove");
 
 	return 0;
-}
-
-static int cmd_node_readmit(const struct host_conf *host_conf, struct command_line *line,
-			    struct err *e)
-{
-	AUTO_JSON json_t *response = NULL;
-	int r;
-
-	command_parse_args(
-		line, NULL, "NODE",
-		"Make a forgotten node that has returned a full member again, which gets "
-		"new keys. Run this on a node that holds the cluster key, and only if you "
-		"trust the host.");
-	r = netd_request_send(host_conf, "node.readmit", json_pack("{s:s}", "node", line->argv[0]),
-			      NETD_REQUEST_MS, &response, e);
-	if (r == 0)
-		command_report_at_terminal(line,
-					   json_is_true(json_object_get(response, "changed"))
-						   ? "Node %s is readmitted."
-						   : "Node %s is already a full member.",
-					   json_text(response, "name"));
-
-	return r;
 }
 
 /* "settled: 10.20.0.16 to 10.20.0.31 of web (node b)"; VNIs and subnets print as integers. */
@@ -495,25 +469,6 @@ static const char *describe_rotation_step(const char *step)
 	return "Removed the oldest key that was not in use.";
 }
 
-static void warn_of_nodes_without_new_key(const struct host_conf *host_conf)
-{
-	AUTO_JSON json_t *list = NULL;
-	const json_t *node;
-	size_t i;
-
-	(void)netd_request_send(host_conf, "node.list", json_object(), NETD_REQUEST_MS, &list,
-				NULL);
-	json_array_foreach(json_object_get(list, "nodes"), i, node)
-		if (json_is_true(json_object_get(node, "forgotten")) &&
-		    !json_is_true(json_object_get(node, "self")))
-			notice_advise(xasprintf("node %s was forgotten and gets no new key, so "
-						"this rotation locks it out",
-						json_text(node, "name")),
-				      ". ", "To keep it, run heddle node readmit %s",
-				      doctor_get_unique_node_name(json_object_get(list, "nodes"),
-								  node));
-}
-
 static int cmd_key_rotate(const struct host_conf *host_conf, struct command_line *line,
 			  struct err *e)
 {
@@ -530,7 +485,6 @@ static int cmd_key_rotate(const struct host_conf *host_conf, struct command_line
 	if (r < 0)
 		return r;
 	command_report_at_terminal(line, "%s", describe_rotation_step(line->argv[0]));
-	warn_of_nodes_without_new_key(host_conf);
 
 	return 0;
 }
@@ -584,7 +538,6 @@ const struct command node_commands[] = {
 	{ "inspect", "Show a node and the addresses it owns", cmd_node_inspect },
 	{ "drain", "Move traffic away from this node", command_node_drain },
 	{ "forget", "Remove a lost node from the cluster", cmd_node_forget },
-	{ "readmit", "Accept a forgotten node that has returned", cmd_node_readmit },
 	{ "settle", "Unfreeze addresses that two nodes claimed", cmd_node_settle },
 	{ 0 },
 };

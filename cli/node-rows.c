@@ -7,7 +7,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 
-static json_t *list_node_notes(const json_t *node, bool is_locked_out, bool is_forgotten_but_alive)
+static json_t *list_node_notes(const json_t *node, bool is_locked_out)
 {
 	json_int_t no_live_peer_s = json_integer_value(json_object_get(node, "alone_s"));
 	const char *not_ready_reason = json_string_value(json_object_get(node, "why"));
@@ -15,8 +15,6 @@ static json_t *list_node_notes(const json_t *node, bool is_locked_out, bool is_f
 
 	if (is_locked_out)
 		json_array_append_new(notes, json_string("locked out"));
-	else if (is_forgotten_but_alive)
-		json_array_append_new(notes, json_string("the next key rotation locks it out"));
 	else if (json_is_true(json_object_get(node, "forgotten")))
 		json_array_append_new(notes, json_string("forgotten"));
 	if (not_ready_reason && !is_locked_out)
@@ -75,8 +73,7 @@ static json_t *format_node_row(const json_t *node)
 		if (json_is_string(json_object_get(node, optional_text_fields[i].from)))
 			(void)json_object_set(row, optional_text_fields[i].to,
 					      json_object_get(node, optional_text_fields[i].from));
-	(void)json_object_set_new(row, "Notes",
-				  list_node_notes(node, is_locked_out, is_forgotten_but_alive));
+	(void)json_object_set_new(row, "Notes", list_node_notes(node, is_locked_out));
 
 	return MOVE_PTR(row);
 }

@@ -14,7 +14,6 @@ heddle cluster, node, token, key, netd, docker-join - manage this host's cluster
 *heddle node inspect* _NODE_++
 *heddle node drain* [*--off*] [*-t* _SECONDS_]++
 *heddle node forget* [*--dry-run*] [*--force*] [*--wait* _SECONDS_] [*--without-key*] _NODE_++
-*heddle node readmit* _NODE_++
 *heddle node settle* [*--dry-run*]++
 *heddle token create* [*--ttl* _TIME_]++
 *heddle token ls* [*--format* _FORMAT_] [*-q*]++
@@ -156,22 +155,13 @@ standard output is a terminal.
 	  that node is only partitioned, it may have started a container since.
 
 	To forget the only node with the cluster key, confirm with *y* at the terminal or pass *--without-key*. Once that node is forgotten, no
-	further host can join the cluster. A live node with the cluster key is always refused, because it would stay a member: run
-	*cluster leave* there.
+	further host can join the cluster. If its host starts later, *key seal* there and *key open* on a member rescue the key.
 
-	A forgotten host still has the gossip key, so it rejoins the cluster if it starts before the next key rotation. *node ls*, *cluster
-	status* and *heddle doctor* then report it on all hosts, and *key rotate* names it. The next rotation locks the host out, because a
-	forgotten host is not given the new key. In a cluster with a tunnel, *node forget* removes the host's WireGuard peer, which locks the
-	host out at once.
+	A forgotten host is locked out, and so is an old disk of a host that has left: the members ignore it and its containers, and it
+	refuses new containers. It says so in *node ls* and *heddle doctor* within seconds of reaching a member. To add it as a new node,
+	run *cluster leave -f* on it, and then *cluster join* with a new token. Members that run 2.8.0 may still accept it.
 
-	A host that is locked out refuses new containers. To add it as a new node, run *cluster leave -f* on it, and then *cluster join* with a new token.
-
-	Nodes exchange no container traffic with a forgotten node that is dead, even if only its netd is down. If a replacement has taken its
-	name, messages give its ID.
-
-*node readmit*
-	Let a forgotten node that has returned get new keys again, even if it is locked out already. Run this on a node that holds the cluster
-	key, and only if you trust the host. The node must be listed by *node ls*. It does not get its old addresses back.
+	The host's disk keeps the gossip key, with which an attacker can pose as another node. If the host was stolen, also run *key rotate*.
 
 *node settle*
 	Make addresses that two nodes claimed available for allocation again. Two nodes can claim the same addresses when a live node is forgotten,

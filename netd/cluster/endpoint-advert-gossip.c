@@ -23,6 +23,7 @@
 #include "netd/loop/log.h"
 #include "netd/node/lmdb-store.h"
 #include "netd/model/tunnel-address.h"
+#include "netd/cluster/forgotten-member.h"
 #include "netd/cluster/private.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
@@ -204,6 +205,11 @@ static void on_nonmember_reply(void *ctx, const struct node_id *id)
 	split_brain_record_node_reply(ctx, id);
 }
 
+static bool is_locked_out(void *ctx)
+{
+	return cluster_is_locked_out(ctx);
+}
+
 /* ---- lifecycle ------------------------------------------------------------- */
 
 void cluster_create_tunnel(struct cluster *c)
@@ -219,6 +225,7 @@ void cluster_create_tunnel(struct cluster *c)
 					  .on_advert_change = republish_own_tunnel_advert,
 					  .list_tcp_endpoints = list_node_tcp_endpoints,
 					  .nonmember_replied = on_nonmember_reply,
+					  .is_locked_out = is_locked_out,
 					  .ctx = c };
 
 	c->tunnel = cluster_tunnel_new(c->daemon->loop, &conf);

@@ -12,6 +12,7 @@
 #include "netd/loop/log.h"
 #include "netd/node/lmdb-store.h"
 #include "overlay/base/bytes.h"
+#include "overlay/base/tlv.h"
 #include "overlay/members/member-profile.h"
 #include "overlay/members/members.h"
 #include "overlay/rows/desired-fdb.h"
@@ -22,10 +23,11 @@
 _Static_assert(DEFINITION_READMISSION_LEN == READMISSION_SIGNED_LEN + NODE_SIG_LEN,
 	       "the layout of a readmission");
 
-/* After a start, members that can decrypt this node's frames respond within this time. */
-#define FIRST_CONTACT_S 3
-/* Every member pings once a second. */
-#define SILENCE_MS 5000
+/* Every member pings once a second, and answers at once after this node's start. */
+#define SILENCE_MS	 5000
+#define FIRST_CONTACT_MS 1500
+/* An isolated node requests the keys at least this often, to learn whether it is locked out. */
+#define ASK_INTERVAL_MS 5000
 
 /* Key in STORE_CLUSTER: this node is locked out. */
 static const char key_locked_out[] = "locked-out";
@@ -65,82 +67,86 @@ bool cluster_is_forgetting_member(const struct cluster *c, const struct member *
 						 &m->profile->id, m->generation, false);
 }
 
-int cluster_readmit_member(struct cluster *c, const struct member *m, struct err *e)
+/* ---- former members -------------------------------------------------------- */
+
+static void send_forget_records(struct cluster *c, const struct peer *to)
 {
-	const struct profile *p = m->profile;
-	uint8_t body[DEFINITION_READMISSION_LEN];
-	struct definition_id id;
-	int r;
+	const struct ledger *l = blocks_get_grant_ledger(c->block_allocator);
+	uint8_t buf[DATAGRAM_PAYLOAD];
+	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
-	if (m->state == MEMBER_LEFT) {
-		r = err_cni(e, CNI_E_CONFIG, "node %s has left the cluster", p->name);
-		return err_advise(e, r, ": ", "join its host again with a token");
-	}
-	if (cluster_is_forgetting_member(c, m)) {
-		r = err_cni(e, CNI_E_CONFIG,
-			    "node %s is still being forgotten, so it cannot be readmitted",
-			    p->name);
-		return err_advise(e, r, ": ",
-				  "on its host, run heddle cluster leave --force, and join again "
-				  "with a new token");
-	}
-	if (!cluster_node_is_forgotten(c, &p->id))
-		return 0;
-	memcpy(body, p->id.bytes, NODE_ID_LEN);
-	put_le32(body + NODE_ID_LEN, m->generation);
-	identity_sign(&c->daemon->self.cluster_ca_keypair, SIGN_READMISSION, body,
-		      READMISSION_SIGNED_LEN, body + READMISSION_SIGNED_LEN);
-	r = definitions_add(c->definitions, DEFINITION_READMISSION, NULL, body, sizeof(body), &id,
-			    cluster_now_ms(c), e);
-	if (r < 0)
-		return r;
-	log_info("readmitted node %s", p->name);
+	for (uint32_t i = l->n_forgets; i-- > 0;) {
+		const struct ledger_entry *entry = &l->entries[l->forget_handles[i]];
 
-	return 1;
+		if (entry->forget->state == FORGET_COMPLETE &&
+		    node_id_equal(&entry->forget->forgotten_node, &to->id))
+			(void)ledger_append_entry_tlv(entry, &w);
+	}
+	gossip_send_no_piggyback(c->gossip, to, &w);
+}
+
+bool cluster_refuse_former_member(struct cluster *c, const struct channel_input *in,
+				  const struct node_addr *from)
+{
+	const bool is_new_session = in->verdict == WIRE_KNOWN;
+	const struct member *m = cluster_find_member(c, &in->from);
+
+	/* The process that leaves keeps its session, for its last grants.  An old disk needs one. */
+	if (is_new_session && m && m->state == MEMBER_LEFT) {
+		sessions_remove(&c->sessions, &in->from);
+		return true;
+	}
+	/* A new node may have the forget record of its admitter, and not yet the readmission. */
+	if (!cluster_node_is_forgotten(c, &in->from) ||
+	    (m && c->identity_created_this_run && !definitions_are_synced(c->definitions)))
+		return false;
+	/*
+	 * The other half of a split brain sends nothing but these records, and ignores ours.  Any
+	 * other message comes from a node that still takes this one for a member.
+	 */
+	if (is_new_session ||
+	    (in->len > 0 && in->plain[0] != TLV_FORGET && split_brain_untrack_node(c, &in->from)))
+		send_forget_records(c, &(struct peer){ .id = in->from, .addr = *from });
+
+	return true;
 }
 
 /* ---- lockout --------------------------------------------------------------- */
 
-/* Forgotten nodes do not count: those that lack the same key still reach each other. */
-static bool has_live_full_member(const struct cluster *c)
+bool cluster_has_other_member(const struct cluster *c)
 {
 	const struct members *members = gossip_members(c->gossip);
 
 	for (uint32_t i = 0; i < members_slot_count(members); i++) {
 		const struct member *m = members_at(members, i);
 
-		if (m->profile && m->state == MEMBER_ALIVE &&
-		    !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)) &&
-		    !cluster_node_is_forgotten(c, &m->profile->id))
+		if (m->profile && m->state != MEMBER_LEFT &&
+		    !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)))
 			return true;
 	}
 
 	return false;
 }
 
-/*
- * A refusal is not authenticated, and a forgotten node gets one also while its old key still works.
- * So a refusal counts only if the members have gone silent too.
- */
+bool cluster_is_isolated(const struct cluster *c)
+{
+	const bool has_heard_member = c->last_message_at / 1000 > c->started_at_s;
+
+	return cluster_now_ms(c) - c->last_message_at >=
+		       (has_heard_member ? SILENCE_MS : FIRST_CONTACT_MS) &&
+	       cluster_has_other_member(c);
+}
+
+/* A refusal is not authenticated, so it counts only if the members have gone silent too. */
 bool cluster_is_locked_out(const struct cluster *c)
 {
-	const struct keyring *ring = &c->daemon->self.keyring;
-	const ms_t now = cluster_now_ms(c);
-	bool lacks_key = false;
-
-	if (!c->gossip || c->refused_as_forgotten_at == 0 ||
-	    members_count(gossip_members(c->gossip)) == 1)
+	if (!c->gossip || !cluster_has_other_member(c))
 		return false;
-	if (c->last_message_at <= c->lockout_loaded_at)
+	if (cluster_node_is_forgotten(c, gossip_node_id(c->gossip)))
 		return true;
-	if (now / 1000 - c->started_at_s < FIRST_CONTACT_S)
-		return false;
-	for (unsigned int i = 0; i < ring->version.n_keys; i++)
-		lacks_key |= !ring->has_key[i];
-	if (!lacks_key && c->last_message_at > c->refused_as_forgotten_at)
-		return false;
 
-	return now - c->last_message_at >= SILENCE_MS || !has_live_full_member(c);
+	return c->refused_as_forgotten_at >= c->last_message_at &&
+	       (c->last_message_at <= c->lockout_loaded_at || cluster_is_isolated(c));
 }
 
 void cluster_load_lockout(struct cluster *c)
@@ -165,8 +171,9 @@ static void save_lockout_if_changed(struct cluster *c)
 		      is_locked_out ? "" : NULL, is_locked_out, STORE_DURABLE, &e) < 0)
 		log_error("cannot record whether this node is locked out: %s", e.msg);
 	if (is_locked_out)
-		log_warning("this node was forgotten, and a key rotation has locked it out: see "
-			    "heddle cluster status");
+		log_warning(
+			"this node is locked out of its cluster, because it was forgotten or has "
+			"left: heddle doctor says how to join again");
 	else
 		log_info("this node is no longer locked out");
 }
@@ -193,8 +200,22 @@ static void cut_off_dead_forgotten_members(struct cluster *c)
 	}
 }
 
+/* Request the keys while no member is heard, soon at first and then less often. */
+static void ask_members_if_isolated(struct cluster *c)
+{
+	const ms_t now = cluster_now_ms(c), wait = (now - c->last_message_at) / 8;
+
+	/* The request goes on to the other addresses, each of which may have to time out. */
+	if (join_is_refused_as_forgotten(c->handshaker))
+		c->refused_as_forgotten_at = now;
+	if (c->rekey_at == MS_NEVER && !join_handshake_is_pending(c->handshaker) &&
+	    cluster_is_isolated(c) && !cluster_is_locked_out(c))
+		c->rekey_at = now + (wait < ASK_INTERVAL_MS ? wait : ASK_INTERVAL_MS);
+}
+
 void cluster_enforce_lockouts(struct cluster *c)
 {
+	ask_members_if_isolated(c);
 	save_lockout_if_changed(c);
 	cut_off_dead_forgotten_members(c);
 }

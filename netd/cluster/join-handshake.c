@@ -593,6 +593,11 @@ int join_refusal_errno(const struct join_handshaker *handshaker)
 	return 0;
 }
 
+bool join_is_refused_as_forgotten(const struct join_handshaker *handshaker)
+{
+	return handshaker->request.result.refused_as_forgotten;
+}
+
 bool join_handshake_is_pending(const struct join_handshaker *handshaker)
 {
 	return handshaker->request.active;

@@ -99,6 +99,8 @@ int join_request_gossip_keys(struct join_handshaker *handshaker, const struct ke
 			     const struct ip_addr *source_ip, join_handshake_done *done,
 			     struct err *e);
 bool join_handshake_is_pending(const struct join_handshaker *handshaker);
+/* Whether a member has refused the pending request because this node was forgotten. */
+bool join_is_refused_as_forgotten(const struct join_handshaker *handshaker);
 /* Return the errno of the first refusal so far; 0 if there was none or no request is pending. */
 int join_refusal_errno(const struct join_handshaker *handshaker);
 /* Cancel the request without calling join_handshake_done. */

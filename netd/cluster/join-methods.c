@@ -12,6 +12,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
+#include "netd/cluster/forgotten-member.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
 #include "netd/node/lmdb-store.h"
@@ -199,21 +200,6 @@ static int check_store_allows_leave(const struct cluster *c, struct err *e)
 	return 0;
 }
 
-static bool has_other_member(const struct cluster *c)
-{
-	const struct members *members = gossip_members(c->gossip);
-
-	for (uint32_t i = 0; i < members_slot_count(members); i++) {
-		const struct member *m = members_at(members, i);
-
-		if (m->profile && m->state != MEMBER_LEFT &&
-		    !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)))
-			return true;
-	}
-
-	return false;
-}
-
 static const char *explain_kept_ranges(const struct cluster *c)
 {
 	if (!blocks_recovery_is_done(c->block_allocator))
@@ -233,7 +219,7 @@ static void describe_kept_ranges(const struct cluster *c, struct err *ret)
 	const json_t *range;
 	size_t i;
 
-	if (json_array_size(kept) == 0 || !has_other_member(c))
+	if (json_array_size(kept) == 0 || !cluster_has_other_member(c) || cluster_is_locked_out(c))
 		return;
 	json_array_foreach(kept, i, range) {
 		const char *network = json_string_value(json_object_get(range, "network"));

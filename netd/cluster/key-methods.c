@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* key-methods - key.rotate, node.readmit and admitter.*: decide which nodes get which keys */
+/* key-methods - key.rotate and admitter.*: decide which nodes get which keys */
 #define LOG_AREA "cluster"
 
 #include <errno.h>
@@ -49,57 +49,6 @@ static void handle_key_rotate(void *ctx, struct control_call *call, const struct
 					      (json_int_t)c->daemon->self.keyring.version.number));
 }
 
-/* A name means the forgotten node, whose replacement often has the same name. */
-static int find_node_to_readmit(const struct cluster *c, const struct jnode *params,
-				const struct member **ret, struct err *e)
-{
-	const struct members *members = gossip_members(c->gossip);
-	const char *name = "";
-	unsigned int n = 0;
-	int r = jn_get_str(params, "node", &name, e);
-
-	if (r < 0)
-		return r;
-	for (uint32_t i = 0; i < members_slot_count(members); i++) {
-		const struct member *m = members_at(members, i);
-
-		if (!m->profile || m->state == MEMBER_LEFT || strcmp(m->profile->name, name) != 0 ||
-		    !cluster_node_is_forgotten(c, &m->profile->id))
-			continue;
-		*ret = m;
-		n++;
-	}
-	if (n > 1) {
-		r = err_cni(e, CNI_E_CONFIG, "%u forgotten nodes are named %s", n, name);
-		return err_advise(e, r, ": ",
-				  "give the ID of the one that you trust, from heddle node ls");
-	}
-
-	if (n == 1)
-		return 0;
-	return cluster_find_node_from_params(c, params, false, ret, e);
-}
-
-static void handle_node_readmit(void *ctx, struct control_call *call, const struct jnode *params)
-{
-	struct cluster *c = ctx;
-	const struct member *m;
-	struct err e = { 0 };
-	int r;
-
-	if (cluster_require_up(c, &e) < 0 || cluster_require_admitter(c, &e) < 0 ||
-	    find_node_to_readmit(c, params, &m, &e) < 0) {
-		control_reply_error(call, &e);
-		return;
-	}
-	r = cluster_readmit_member(c, m, &e);
-	if (r < 0)
-		control_reply_error(call, &e);
-	else
-		control_reply(call,
-			      json_pack("{s:s, s:b}", "name", m->profile->name, "changed", r > 0));
-}
-
 /* ---- adding admitters ------------------------------------------------------ */
 
 #define SEALED_LEN (IDENTITY_SEED_LEN + SEAL_OVERHEAD)
@@ -120,9 +69,7 @@ static int parse_recipient_key(const struct cluster *c, const struct jnode *para
 	if (cluster_node_is_forgotten(c, &m->profile->id)) {
 		r = err_cni(e, CNI_E_CONFIG, "node %s was forgotten, so it gets no keys",
 			    m->profile->name);
-		return err_advise(e, r, ": ",
-				  "if you trust its host, run heddle node readmit %s first",
-				  m->profile->name);
+		return err_advise(e, r, ": ", "join its host again with a token");
 	}
 	memcpy(ret, m->profile->key, NODE_KEY_LEN);
 
@@ -220,7 +167,6 @@ static void handle_import_cluster_key(void *ctx, struct control_call *call,
 
 const struct control_method cluster_key_methods[] = {
 	{ "key.rotate", handle_key_rotate },
-	{ "node.readmit", handle_node_readmit },
 	/* The key gives full control of the cluster, and cannot be revoked. */
 	{ "admitter.seal", handle_export_sealed_cluster_key, .root_only = true },
 	{ "admitter.open", handle_import_cluster_key },

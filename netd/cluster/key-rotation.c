@@ -126,7 +126,9 @@ static size_t append_member_addresses(const struct cluster *c, const struct memb
 {
 	if (!m->profile || m->state == MEMBER_LEFT)
 		return n;
-	list[n++] = m->profile->addr;
+	/* A connection through a tunnel that carries nothing would have to time out. */
+	if (!c->daemon->self.has_cluster_tunnel || !cluster_is_isolated(c))
+		list[n++] = m->profile->addr;
 
 	if (!c->daemon->self.has_cluster_tunnel)
 		return n;
@@ -199,7 +201,12 @@ static void on_rekey_done(void *ctx, int r, const struct join_handshake_result *
 	if (!c->gossip)
 		return;
 	if (r < 0) {
-		log_warning("cannot fetch the current keys: %s", e->msg);
+		const bool lacks_keys = count_missing_keyring_keys(&c->daemon->self.keyring) > 0;
+
+		/* An isolated node asks every few seconds, mostly because the others are off. */
+		log_write(lacks_keys || c->undecryptable_since != MS_NEVER ? LOG_WARNING
+									   : LOG_DEBUG,
+			  LOG_AREA, "cannot fetch the current keys: %s", e->msg);
 		if (result->refused_as_forgotten)
 			c->refused_as_forgotten_at = cluster_now_ms(c);
 		/*
@@ -207,7 +214,7 @@ static void on_rekey_done(void *ctx, int r, const struct join_handshake_result *
 		 * too.
 		 */
 		c->own_key_is_duplicated |= e->errnum == EADDRINUSE;
-		if (count_missing_keyring_keys(&c->daemon->self.keyring) > 0)
+		if (lacks_keys)
 			schedule_rekey(c, REKEY_RETRY_MS);
 		return;
 	}
@@ -220,6 +227,8 @@ static void on_rekey_done(void *ctx, int r, const struct join_handshake_result *
 	c->undecryptable_since = MS_NEVER;
 	if (count_missing_keyring_keys(&c->daemon->self.keyring) > 0)
 		schedule_rekey(c, REKEY_AGAIN_MS);
+	else if (cluster_is_isolated(c))
+		schedule_rekey(c, UPKEEP_MS); /* it is not locked out, so do not ask again soon */
 }
 
 static void request_missing_gossip_keys(struct cluster *c)

@@ -176,9 +176,12 @@ static int check_cluster_key_survives(const struct cluster *c, const struct forg
 		    "only node %s holds the cluster's key: without it no host can join any more",
 		    m->profile->name);
 
-	return err_advise(e, r, ". ",
-			  "If that host runs or can be started, copy the key first (heddle key "
-			  "seal); else use --without-key");
+	return err_advise(
+		e, r, ". ",
+		"If that host runs or can be started, copy the key first (heddle key "
+		"seal); else use --without-key. Should it start later, heddle key seal %s "
+		"there and heddle key open here rescue the key",
+		c->daemon->self.name);
 }
 
 static int check_node_not_alive(const struct cluster *c, const struct forget_request *request,
@@ -198,24 +201,6 @@ static int check_node_not_alive(const struct cluster *c, const struct forget_req
 	}
 
 	return 0;
-}
-
-/* A running holder of the cluster key would rejoin at once, without its containers' addresses. */
-static int check_node_would_leave(const struct member *m, struct err *e)
-{
-	int r;
-
-	if (!m->profile->is_admitter || m->state > MEMBER_SUSPECT)
-		return 0;
-
-	r = err_cni(e, CNI_E_CONFIG,
-		    "node %s is alive and holds the cluster's key, so it would stay a member and "
-		    "only its containers would be cut off",
-		    m->profile->name);
-
-	return err_advise(e, r, ". ",
-			  "Run heddle cluster leave there, or turn the host off and wait until "
-			  "heddle node ls shows it as dead");
 }
 
 static void accept_forget_request(struct cluster *c, struct control_call *call,
@@ -398,8 +383,7 @@ void cluster_handle_node_forget(void *ctx, struct control_call *call, const stru
 	is_already_forgotten = ledger_is_forgotten(blocks_get_grant_ledger(c->block_allocator),
 						   &request.id, m->generation, false);
 	if (check_node_not_alive(c, &request, m, &e) < 0 ||
-	    (!is_already_forgotten && check_cluster_key_survives(c, &request, m, &e) < 0) ||
-	    check_node_would_leave(m, &e) < 0)
+	    (!is_already_forgotten && check_cluster_key_survives(c, &request, m, &e) < 0))
 		control_reply_error(call, &e);
 	else if (!request.force && !is_already_forgotten && m->state == MEMBER_DEAD &&
 		 node_owns_addresses(c, &request.id))

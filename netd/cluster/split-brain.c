@@ -5,8 +5,8 @@
  * During a long partition, operators on each side may forget the nodes of the other.  The two
  * halves then no longer communicate, and both allocate the same container addresses.  So each node
  * remembers the addresses of forgotten nodes and sends hellos there periodically: a reply with a
- * forgotten ID comes from the other half.  Nothing more is exchanged, because both halves would
- * learn that they were forgotten.
+ * forgotten ID comes from the other half.  A forgotten node that has merely returned stops replying
+ * once it knows that it is locked out (forgotten-member.h).
  *
  * In a cluster with a tunnel a forgotten node is no longer a WireGuard peer.  So path probes
  * (netd/tunnel/path-probe.h) are sent instead, to all its last known underlay endpoints.
@@ -21,6 +21,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
 #include "netd/loop/sockaddr.h"
+#include "netd/cluster/forgotten-member.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
 #include "netd/node/lmdb-store.h"
@@ -142,6 +143,22 @@ void split_brain_track_forgotten_node(struct cluster *c, const struct profile *p
 		ev_timer_start(c->daemon->loop, &c->split_brain_timer);
 }
 
+bool split_brain_untrack_node(struct cluster *c, const struct node_id *id)
+{
+	for (size_t i = 0; i < CLUSTER_FORGOTTEN; i++) {
+		struct forgotten_node *node = &c->forgotten_nodes[i];
+
+		if (!node->forgotten_at_s || !node_id_equal(&node->id, id))
+			continue;
+		log_debug("no longer probing for forgotten node %s", node->name);
+		*node = (struct forgotten_node){ .forgotten_at_s = 0 };
+		save_forgotten_nodes(c);
+		return true;
+	}
+
+	return false;
+}
+
 /* Whether the node is a member again, at any address, or another member has its address. */
 static bool has_returned_or_was_replaced(const struct cluster *c, const struct forgotten_node *node)
 {
@@ -165,9 +182,7 @@ static void probe_forgotten_nodes(struct ev_loop *loop, struct ev_timer *timer, 
 			continue;
 		if (has_returned_or_was_replaced(c, node) ||
 		    time(NULL) - node->forgotten_at_s > KEEP_S) {
-			log_debug("no longer probing for forgotten node %s", node->name);
-			*node = (struct forgotten_node){ .forgotten_at_s = 0 };
-			save_forgotten_nodes(c);
+			(void)split_brain_untrack_node(c, &node->id);
 			continue;
 		}
 		if (cluster_now_ms(c) - node->last_reply_at > REPLY_TIMEOUT_MS)

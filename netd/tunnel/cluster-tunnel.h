@@ -44,6 +44,8 @@ struct tunnel_conf {
 				     size_t max);
 	/* A node that is not a peer has replied to tunnel_probe_nonmember(). */
 	void (*nonmember_replied)(void *ctx, const struct node_id *id);
+	/* Whether to ignore path probes: the members would take a reply for a split brain. */
+	bool (*is_locked_out)(void *ctx);
 	void *ctx;
 };
 

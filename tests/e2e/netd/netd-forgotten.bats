@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# A forgotten host that returns: every node says so, a key rotation locks it out, and an operator can readmit it.
+# A host that was forgotten, or the old disk of one that has left, stays out, says so, and returns by a new join.
 # The recipes for a lost and a stolen host are typed from docs/cluster-recovery.md.
 #
 # covers: netd/cluster/{forgotten-member,join,key-methods,key-rotation,node-forget,split-brain}.* overlay/blocks/forget-record.* docs/cluster-recovery.md
@@ -13,9 +13,6 @@ load ../../lib/cluster
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }
 
-# is_forgotten HOST NODE, is_readmitted HOST NODE: as HOST sees it
-is_forgotten() { netd_ask "$1" node.inspect "{\"node\": \"$2\"}" | jq_true '.forgotten' >/dev/null; }
-is_readmitted() { netd_ask "$1" node.inspect "{\"node\": \"$2\"}" | jq_true '.forgotten | not' >/dev/null; }
 is_locked_out() { netd_ask "$1" status | jq_true '.cluster.locked_out' >/dev/null; }
 
 # has_keys_of HOST OTHER: it has the same keyring, with all keys
@@ -34,8 +31,7 @@ rotate() {
 forget_while_off() {
 	host_off "$2"
 	wait_for sees "$1" "$2" dead
-	run heddle "$1" node forget --force --without-key "$2"
-	[[ $status -eq 0 && $output == *"Only a rotation revokes"* ]]
+	heddle "$1" node forget --force --without-key "$2"
 }
 
 # type_recipe HEADING: type that section of docs/cluster-recovery.md on the hosts first and second, and compare the output
@@ -82,87 +78,67 @@ type_recipe() {
 	will_reach second two "$(container_address first one 4)"
 }
 
-@test "every node reports a forgotten host that has returned, and once readmitted it survives a rotation" {
-	local host
-	cluster_start a b c
-	forget_while_off a c
-	host_on c
-	settle a b c
-	for host in a b c; do
-		wait_for is_forgotten "$host" c
-		run heddle "$host" node ls
-		grep -E '^[0-9a-f]+ +c +forgotten .* the next key rotation locks it out' <<<"$output"
-		[[ $output == *"next key rotation locks it out"*"heddle node forget --force c"*"heddle node readmit c"* ]]
-		heddle "$host" cluster status | grep 'node c was forgotten and has returned'
-	done
-	run heddle a key seal c
-	[[ $status -eq 1 && $output == *"heddle node readmit c"* ]]
-	run heddle c node readmit c
-	[[ $status -eq 1 && $output == *"does not hold the cluster's key"* ]]
-
-	run heddle a key rotate add
-	[[ $status -eq 0 && $output == *"node c was forgotten and gets no new key"* ]]
-	wait_for log_has c 'this node has left, or was forgotten'
-	run ! has_keys_of c a
-	run ! is_locked_out c
-	apply_fix a 'node c was forgotten and has returned'
-	for host in a b c; do wait_for is_readmitted "$host" c; done
-	for host in b c; do wait_for has_keys_of "$host" a; done
-	[[ -z $(heddle a key rotate use 2>&1) ]]
-	for host in b c; do wait_for has_keys_of "$host" a; done
-	heddle a key rotate remove
-	settle a b c
-	has_keys_of c a
-}
-
-@test "a host that is locked out says so and assigns no addresses, until it is readmitted or joins again" {
+@test "a forgotten host stays out and says so, can hand over the only cluster key, and returns by a join" {
+	local one
 	cluster_start a b
 	gateway_answers a b
 	heddle a network create --scope swarm web
+	heddle a network create --scope swarm spare
 	network_everywhere web b
-	container_attach a one --network web
-	forget_while_off a b
-	host_on b
-	settle a b
-	container_attach b two --network web
-	will_reach b two "$(container_address a one 4)"
-	rotate a
-	wait_for log_has b 'a key rotation has locked it out'
-	netd_kill b
-	netd_start b
-	container_new b three
-	run heddle b attach --network web three
-	[[ $status -eq 1 && $output == *"a key rotation has locked it out"* ]]
-	heddle b node ls | grep -E ' b +forgotten .* locked out'
-	run heddle b doctor
-	[[ $output == *"a key rotation has locked it out"* && $output != *"firewall closes"* ]]
-	wait_for sees a b dead
-	wait_for container_misses b two "$(container_address a one 4)"
+	container_attach b one --network web
+	container_attach a two --network web
+	one=$(container_address b one 4)
+	will_reach a two "$one"
+	netd_kill a
+	wait_for sees b a dead
+	fails_with "heddle key seal b there" heddle b node forget --force a
+	heddle b node forget --force --without-key a
+	netd_start a
+	wait_for log_has a 'this node is locked out'
+	heddle a network rm spare
 	netd_kill a
 	netd_start a
+	container_new a three
+	fails_with "this node is locked out" heddle a attach --network web three
+	heddle a node ls | grep -E ' a +forgotten .* locked out'
 	wait_for sees a b dead
-	wait_for container_misses b two "$(container_address a one 4)"
-	run heddle a doctor
-	[[ $output == *"no longer answers: a key rotation has locked it out"* && $output != *firewall*close* ]]
-	apply_fix a 'node b was forgotten, returned, and no longer answers'
-	wait_for has_keys_of b a
-	settle a b
-	heddle b attach --network web three
-	will_reach b two "$(container_address a one 4)"
+	container_misses a two "$one"
+	nodes_are b "b alive"
+	heddle b network inspect spare
+	not log_has b "split brain"
 
-	# The readmission does not cover a later forget.  This time the host is off during the rotation.
-	forget_while_off a b
-	rotate a
-	host_on b
-	wait_for is_locked_out b
-	run heddle a node readmit b
-	[[ $status -eq 1 && $output == *"no such node"* ]]
-	apply_fix b 'a key rotation has locked it out'
-	heddle a token create | heddle b cluster join - "$(host_ip a)"
+	heddle b key open "$(heddle a key seal b)"
+	apply_fix a 'this node is locked out'
+	heddle b token create | heddle a cluster join - "$(host_ip b)"
 	settle a b
-	is_readmitted a b
-	container_attach b four --network web
-	will_reach b four "$(container_address a one 4)"
+	network_everywhere web a
+	heddle a attach --network web three
+	will_reach a three "$one"
+}
+
+@test "two forgotten hosts that reach each other stay out, and so does the old disk of a host that has left" {
+	local host
+	cluster_start a b c d
+	netd_stop d
+	disk_save d "$BATS_TEST_TMPDIR/old"
+	netd_start d
+	settle a b c d
+	heddle d cluster leave
+	wait_for sees a d left
+	for host in b c d; do netd_stop "$host"; done
+	wait_for sees a b dead
+	wait_for sees a c dead
+	heddle a node forget --force b &
+	heddle a node forget --force c
+	wait $!
+	netd_start b c
+	wait_for is_locked_out b
+	wait_for is_locked_out c
+	disk_restore d "$BATS_TEST_TMPDIR/old"
+	netd_start d
+	wait_for is_locked_out d
+	nodes_are a "a alive d left"
+	not log_has a "split brain"
 }
 
 @test "a rotation locks a host out although its removal waits for a node that is off" {
@@ -177,8 +153,6 @@ type_recipe() {
 	host_on c
 	wait_for is_locked_out c
 	run ! has_keys_of c a
-	run heddle a node readmit c
-	[[ $status -eq 1 && $output == *"still being forgotten"* ]]
 	heddle c cluster leave --force
 	host_on b
 	wait_for has_keys_of b a
@@ -227,47 +201,4 @@ type_recipe() {
 	has_only_replacement() { nodes_are "$1" "a alive b alive c alive" && heddle "$1" node inspect c | jq_true ".id == \"$new\""; }
 	wait_for has_only_replacement b
 	will_reach new three "$(container_address a one 4)"
-}
-
-@test "a forgotten host that returns at another address is no split brain" {
-	cluster_start a b
-	forget_while_off a b
-	echo 10.99.0.9 >"$BATS_TEST_TMPDIR/b.ip"
-	host_on b
-	settle a b
-	wait_for log_has a "no longer probing for forgotten node b"
-	netd_ask a status | jq_true '.cluster.other_half == []'
-	not log_has a "split brain"
-}
-
-@test "advice and readmit name the forgotten node, not its replacement of the same name" {
-	local id
-	cluster_start a b
-	id=$(node_id b)
-	forget_while_off a b
-	host_start new
-	netd_configure new
-	on_host new sed -i 's/^name = new$/name = b/' /run/netd.conf
-	cluster_join new a
-	host_on b
-	wait_for is_forgotten a "$id"
-	[[ $(heddle a node ls 2>&1) == *"heddle node forget --force $id "*"heddle node readmit $id"* ]]
-	[[ $(heddle a cluster status) == *"heddle node readmit $id"* ]]
-	[[ $(heddle a key rotate add 2>&1) == *"heddle node readmit $id"* ]]
-	heddle a node readmit b
-	is_readmitted a "$id"
-}
-
-# bats test_tags=slow
-@test "a forgotten holder of the cluster key can be readmitted" {
-	cluster_start a b c
-	key_share b a
-	forget_while_off a b
-	host_on b
-	settle a b c
-	apply_fix a "It holds the cluster's key, which cannot be revoked"
-	wait_for is_readmitted b b
-	settle a b c
-	rotate a b c
-	settle a b c
 }

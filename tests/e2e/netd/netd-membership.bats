@@ -47,9 +47,9 @@ clock_has_passed() { ((EPOCHSECONDS - 1767225600 > $1)); }
 	wait_for gone a
 	wait_for gone c
 
-	# It can rejoin with a new identity, which owns nothing.
 	netd_start b
-	wait_for all_see_all a b c
+	wait_for log_has b "this node is locked out"
+	gone a
 }
 
 @test "a node that is forgotten while suspended must join again" {

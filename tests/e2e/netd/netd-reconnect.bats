@@ -26,15 +26,11 @@ sees_only_itself() { [[ $(nodes "$1" | grep alive) == "$1 alive" ]]; }
 	on_underlay ip link set u0 up
 	settle a b c
 
-	netd_refused b node.forget '{"node": "a", "force": true, "without_key": true}' "so it would stay a member"
-	all_see_all a b c
 	netd_signal a STOP
 	wait_for sees b a dead
 	netd_ask b node.forget '{"node": "a", "force": true, "without_key": true}'
 	netd_signal a CONT
-	returns() { netd_log a | grep "this node was forgotten by its cluster, and is rejoining"; }
-	wait_for returns
-	settle a b c
+	wait_for log_has a "this node is locked out"
 	token_create a | grep -x 'heddle-join-1-.*'
 }
 

@@ -217,12 +217,9 @@ class Events:
         await self.on("h1", f"heddle node forget --force {host}")
         await self.meanwhile(Trouble(host))
         await cluster.resume(host)
-        if cluster.has_tunnel:  # it is locked out at once
-            await self.on(host, "heddle cluster leave --force")
-            await cluster.join(host)
-        else:
-            await cluster.until("h1", f"heddle node readmit {host}")
-        self.change = Change(reset={host}, has_new_node=cluster.has_tunnel)
+        await self.on(host, "heddle cluster leave --force")
+        await cluster.join(host)
+        self.change = Change(reset={host}, has_new_node=True)
 
     async def run(self, events, inspections):
         """Returns whether all rows were right.  An inspection is HOST:COMMAND."""

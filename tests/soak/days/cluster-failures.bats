@@ -80,19 +80,25 @@ switch_comes_late() {
 	on_underlay ip link set u0 up
 }
 
-# A host that was presumed lost returns.
+# A host that was presumed lost returns by a new join.
 forget() {
 	choose 2
 	host_off "${chosen[0]}"
 	wait_for sees "${chosen[1]}" "${chosen[0]}" dead
 	heddle "${chosen[1]}" node forget --force "${chosen[0]}" >&2
 	host_on "${chosen[0]}"
+	netd_ask "${chosen[0]}" leave '{"force": true}' >&2
+	join_again
 }
 
 leave() {
 	choose 2
 	container_stop "${chosen[0]}" c1
 	netd_ask "${chosen[0]}" leave >&2
+	join_again
+}
+
+join_again() {
 	cluster_join "${chosen[0]}" "${chosen[1]}" >&2
 	wait_for sees "${chosen[1]}" "${chosen[0]}" alive
 	key_share "${chosen[0]}" "${chosen[1]}" >&2

@@ -25,7 +25,7 @@
 #define DNS_PORT 53
 
 struct forwarded_query {
-	uint16_t source_port;
+	struct conntrack_tuple tuple;
 	const char *verdict; /* "rejects", "redirects"; NULL: it reaches Docker's resolver */
 };
 
@@ -36,9 +36,7 @@ static int detect_redirect(const struct nlmsghdr *nlh, void *data)
 
 	conntrack_parse_entry(nlh, &c);
 	/* Docker's own DNAT changes only the port. */
-	if (c.orig.proto == IPPROTO_UDP && c.orig.sport == q->source_port &&
-	    c.orig.dport == DNS_PORT && ip_equal(&c.orig.src, &c.orig.dst) &&
-	    !ip_equal(&c.reply.src, &c.orig.dst))
+	if (!ip_equal(&c.reply.src, &q->tuple.dst))
 		q->verdict = "redirects";
 
 	return 0;
@@ -68,12 +66,14 @@ static int send_as_resolver(void *data, struct err *)
 	if (fd < 0 || bind(fd, (struct sockaddr *)&addr, len) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&addr, &len) < 0)
 		return 0;
-	q->source_port = ntohs(addr.sin_port);
+	(void)ip_parse(RESOLVER_ADDRESS, &q->tuple.src);
+	q->tuple.dst = q->tuple.src;
+	q->tuple.sport = ntohs(addr.sin_port);
 	addr.sin_port = htons(DNS_PORT);
 	if (sendto(fd, "", 0, 0, (struct sockaddr *)&addr, len) < 0) {
 		q->verdict = errno == EPERM ? "rejects" : NULL;
 	} else if (nl_open(NETLINK_NETFILTER, &nl, NULL) == 0) {
-		conntrack_put_dump(nl);
+		conntrack_put_lookup(nl, &q->tuple);
 		(void)nl_query(nl, detect_redirect, q, NULL);
 	}
 
@@ -83,7 +83,7 @@ static int send_as_resolver(void *data, struct err *)
 void own_dns_rules_check(struct doctor *d, const struct sample_container *c,
 			 const struct inventory_endpoint *dns_endpoint)
 {
-	struct forwarded_query q = { 0 };
+	struct forwarded_query q = { .tuple = { .proto = IPPROTO_UDP, .dport = DNS_PORT } };
 
 	if (c->engine != SAMPLE_DOCKER ||
 	    docker_dns_get_mode(dns_endpoint->netns_path) != DOCKER_DNS_UNCHANGED)

@@ -145,7 +145,8 @@ untrace_driver() { kill "$TRACER" && { wait "$TRACER" || :; }; }
 	untrace_driver
 	n=$(awk '/recvmsg/ && $NF ~ /^[0-9]+$/ { n += $NF } END { print n + 0 }' "$BATS_TEST_TMPDIR/trace")
 	((n > 0 && n < 50000)) || fail "the driver has received $n bytes"
-	[[ $(on_host a conntrack -L -p udp --dport 9 | grep -oP 'sport=\K\d+(?= dport=9 )' | sort | xargs) == '105 106 107' ]]
+	# Only a dump, as before Linux 6.12, finds the entries with a zone in one direction.
+	[[ $(on_host a conntrack -L -p udp --dport 9 | grep -oP 'sport=\K\d+(?= dport=9 )' | sort | xargs) == ?('103 104 ')'105 106 107' ]]
 }
 
 @test "the predefined network's pool is found although a LAN has displaced its subnet" {

@@ -4,6 +4,7 @@
  * refuses its filters, and on a busy host it does not receive the other entries
  */
 #include <arpa/inet.h>
+#include <errno.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <setjmp.h>
@@ -362,6 +363,54 @@ static void a_busy_host_loses_the_same_entries(void **state)
 	check_all_cases(lab_nl(state), REFUSES_SECOND);
 }
 
+/* A kernel before 6.12 must refuse the request, and not take it for one to delete everything. */
+static void a_filtered_delete_spares_all_other_entries(void **state)
+{
+	const struct ip_addr own = parse_ip(OWN4), own6 = parse_ip(OWN6), none = { 0 };
+	struct nl *nl = lab_nl(state);
+	struct census census;
+	int r;
+
+	treatment = APPLIES;
+	for (size_t i = 1; i < ARRAY_SIZE(flows); i++)
+		put_entry(nl, &flows[i], (uint16_t)i);
+	assert_done(nl_commit(nl, &lab_err));
+	assert_true(conntrack_delete_by_source(nl, &own6) < 0);
+	assert_true(conntrack_delete_by_source(nl, &none) < 0);
+	r = conntrack_delete_by_source(nl, &own);
+	print_message("the kernel's response: %s\n", strerror(-r));
+	assert_true(r == 0 || conntrack_is_filter_refused(r));
+	census = take_census(nl);
+	for (size_t i = 1; i < ARRAY_SIZE(flows); i++)
+		if (census.has_flow[i] == (r == 0 && (i <= 3 || i == 19)))
+			fail_msg("flow %zu is %s", i, census.has_flow[i] ? "left" : "gone");
+}
+
+static int store_entry(const struct nlmsghdr *nlh, void *entry)
+{
+	conntrack_parse_entry(nlh, entry);
+
+	return 0;
+}
+
+static void a_lookup_finds_only_its_entry(void **state)
+{
+	const struct ip_addr own = parse_ip(OWN4);
+	struct conntrack_tuple tuple = { own, parse_ip(HOST4), 3, 53, IPPROTO_UDP };
+	struct nl *nl = lab_nl(state);
+	struct conntrack_entry entry = { .id = 0 };
+
+	treatment = APPLIES;
+	put_entry(nl, &flows[3], 3);
+	assert_done(nl_commit(nl, &lab_err));
+	conntrack_put_lookup(nl, &tuple);
+	assert_done(nl_query(nl, store_entry, &entry, &lab_err));
+	assert_true(ip_equal(&entry.reply.src, &own));
+	tuple.sport++;
+	conntrack_put_lookup(nl, &tuple);
+	assert_int_equal(nl_query(nl, store_entry, &entry, NULL), -ENOENT);
+}
+
 static int queue_entry_twice(const struct nlmsghdr *nlh, void *queue)
 {
 	struct conntrack_entry entry;
@@ -391,6 +440,10 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_quiet_host_is_walked_once, lab_setup,
 						lab_teardown),
 		cmocka_unit_test_setup_teardown(a_busy_host_loses_the_same_entries, lab_setup,
+						lab_teardown),
+		cmocka_unit_test_setup_teardown(a_filtered_delete_spares_all_other_entries,
+						lab_setup, lab_teardown),
+		cmocka_unit_test_setup_teardown(a_lookup_finds_only_its_entry, lab_setup,
 						lab_teardown),
 		cmocka_unit_test_setup_teardown(entries_that_are_gone_are_no_error, lab_setup,
 						lab_teardown),

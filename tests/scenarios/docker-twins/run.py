@@ -79,12 +79,14 @@ class Twins:
 def differences(bridge: dict[str, str], heddle: dict[str, str], expected: list[str]) -> dict[str, str]:
     keys = {key for key in bridge.keys() & heddle.keys() if bridge[key] != heddle[key] and not key.startswith(("log", "message"))}
     keys |= {key for key in heddle.keys() - bridge.keys() if key.startswith("log")}
+    # No pattern excuses a new connection that only heddle admits.
+    opened = {key for key in heddle if key.startswith("reach") and bridge.get(key, "nobody") == "nobody" != heddle[key]}
     lines = {}
-    for key in sorted(keys):
+    for key in sorted(keys | opened):
         note = f" ({bridge.get('message') or heddle.get('message')})" if key == "status" else ""
         spare = "".join(heddle.get(f"spare {slot}", "") for slot in key.split()[1:2])
-        lines[key] = f"log: {heddle[key]}" if key.startswith("log") else f"{key}: bridge {bridge[key]}, heddle {heddle[key]}{note}{spare}"
-    return {key: line for key, line in lines.items() if not any(re.search(pattern, line) for pattern in expected)}
+        lines[key] = f"log: {heddle[key]}" if key.startswith("log") else f"{key}: bridge {bridge.get(key, 'nobody')}, heddle {heddle[key]}{note}{spare}"
+    return {key: line for key, line in lines.items() if key in opened or not any(re.search(pattern, line) for pattern in expected)}
 
 
 def main() -> int:

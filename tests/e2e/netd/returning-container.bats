@@ -158,6 +158,21 @@ restarts_are_reached() {
 	[[ $(container_address a app 4) == "$ip4" ]]
 }
 
+@test "the advice for a fixed address that another container has frees it" {
+	local fixed
+	cluster_start a
+	web_create a
+	container_attach a app --network web
+	fixed=$(container_address a app 4)
+	container_new a db
+	fails_with 'stop that container, start this one' heddle a attach --network web --ip "$fixed" db
+	heddle a detach app
+	heddle a attach --network web --ip "$fixed" db
+	heddle a attach --network web app
+	container_reaches a app "$fixed"
+	[[ $(container_address a app 4) != "$fixed" ]]
+}
+
 @test "a restart loop under Podman holds one address of each subnet" {
 	need_podman5
 	cluster_start a

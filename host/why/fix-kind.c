@@ -34,8 +34,6 @@ static const struct {
 				 .on_daemonset = "heddle's pod advertises the Node's own address: "
 						 "give the nodes addresses at which they reach "
 						 "each other, as in a VPN." },
-	[FIX_ADVERTISE_ADVICE] = { .on_daemonset = "Nothing to do: heddle's pod advertises the "
-						   "Node's own address." },
 	[FIX_UPGRADE] = { .on_daemonset = "Upgrade heddle's DaemonSet, and wait for its pods: "
 					  "kubectl -n heddle rollout status ds/heddle" },
 };

@@ -26,7 +26,6 @@ enum fix_kind {
 	FIX_NETD_STOP,	       /* a command that stops netd */
 	FIX_NETD_RESET,	       /* a command that deletes netd's store */
 	FIX_NETD_ADVERTISE,    /* a command that sets `advertise` in netd.conf */
-	FIX_ADVERTISE_ADVICE,  /* a sentence that suggests it */
 	FIX_UPGRADE,	       /* a sentence that suggests an upgrade of heddle */
 	N_FIX_KINDS,
 };

@@ -249,6 +249,9 @@ static int select_advertise_address(const struct cluster *c, struct ip_addr *ret
 		*ret = *configured;
 		return 0;
 	}
+	if (c->is_address_awaited && cluster_load_advertise_address(c, ret) &&
+	    may_start_without_address(c, ret))
+		return 0;
 	if ((c->gossip || cluster_load_advertise_address(c, &previous)) &&
 	    can_advertise_address(c, &previous)) {
 		if (!is_expiring_address(c, &previous) || !guess_address(c, previous.family, ret) ||
@@ -528,6 +531,11 @@ static void run_probe_round(struct cluster *c, const struct probe_targets *targe
 
 	s->advertised_ifindex = find_ifindex(c, &c->advertised_addr.ip) ?: s->advertised_ifindex;
 	s->candidate_ip = find_candidate(c, targets);
+	/* A clone must not send from its own address: the restart runs clone detection first. */
+	if (c->is_address_awaited && ip_is_set(&s->candidate_ip)) {
+		c->start_retry_at = now;
+		return;
+	}
 	set_gossip_source(c, present || !ip_is_set(&s->candidate_ip) ? &c->advertised_addr.ip
 								     : &s->candidate_ip);
 	log_search_state(c, present);
@@ -551,6 +559,8 @@ void cluster_run_address_search(struct cluster *c, ms_t now)
 	c->advertise_addr_search.next_round_at = MS_NEVER;
 	if (has_fixed_address(c))
 		return;
+	if (c->is_address_awaited && can_advertise_address(c, &c->advertised_addr.ip))
+		c->is_address_awaited = false;
 	targets = cluster_list_probe_targets(c);
 	if (targets.n_members > 0)
 		run_probe_round(c, &targets, now);

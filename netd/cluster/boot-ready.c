@@ -12,9 +12,8 @@
  * switch may not be forwarding on the new port yet (STP).  The node may have been forgotten in
  * either case, so it waits before it continues alone.
  *
- * A host without an address starts no container on an overlay, unless advertise is set.  The host may
- * be a clone, and netd cannot detect that until it has an address.  An earlier start would install the
- * original's published services in the kernel, and send WireGuard packets to the members.
+ * A host that still has no address after that wait starts with its stored one.  It may be a clone, but
+ * cannot send from that address.  If it gets another, gossip is restarted with clone detection.
  */
 #define LOG_AREA "cluster"
 
@@ -101,11 +100,22 @@ static bool continue_alone_after_timeout(struct cluster *c, ms_t now)
 	return true;
 }
 
-/* Whether the start has failed only for an address that advertise could have named. */
-static bool is_waiting_for_address(const struct cluster *c)
+/* Start gossip with the stored address, if the start has failed only because the host has none. */
+static void start_without_address(struct cluster *c)
 {
-	return !c->gossip && c->sockets && c->start_or_join_error.errnum == EADDRNOTAVAIL &&
-	       !ip_is_set(&c->daemon->config.advertise_ip);
+	const ms_t started_at = c->boot_readiness.started_at;
+	struct err e = { 0 };
+
+	if (!c->sockets || c->start_or_join_error.errnum != EADDRNOTAVAIL ||
+	    c->daemon->self.has_cluster_tunnel || ip_is_set(&c->daemon->config.advertise_ip))
+		return;
+	c->is_address_awaited = true;
+	if (cluster_start_gossip(c, &e) < 0) {
+		c->is_address_awaited = false;
+		return;
+	}
+	c->start_retry_at = MS_NEVER;
+	c->boot_readiness.started_at = started_at; /* the wait is not repeated */
 }
 
 void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
@@ -115,28 +125,18 @@ void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
 
 	if (readiness->is_ready || now < readiness->check_at)
 		return;
+	if (!c->gossip && now - readiness->started_at >= LINK_WAIT_MS)
+		start_without_address(c);
 	readiness->check_at = now + POLL_MS;
-	/*
-	 * There is no gossip core without an address, nor on a clone.  The host's other containers
-	 * must still start.
-	 */
+	/* Without a gossip core, as on a clone, the host's other containers must still start. */
 	if (c->gossip)
 		is_ready = has_caught_up_with_members(c, now) ||
 			   continue_alone_after_timeout(c, now);
 	else
 		is_ready = cluster_clone_original_address(c) ||
 			   now - readiness->started_at >= LINK_WAIT_MS;
-	if (!is_ready)
-		return;
-	if (is_waiting_for_address(c)) {
-		c->was_address_late = true;
-		log_warning(
-			"this host still has no address after %d s: containers on overlays fail "
-			"to start until it has one. If it always gets the same address, set "
-			"advertise in netd.conf and restart netd",
-			LINK_WAIT_MS / 1000);
-	}
-	declare_boot_ready(c);
+	if (is_ready)
+		declare_boot_ready(c);
 }
 
 void cluster_call_when_boot_ready(struct cluster *c, void (*fn)(void))

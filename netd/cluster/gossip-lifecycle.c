@@ -317,7 +317,7 @@ static void clear_membership_state(struct cluster *c)
 	c->clone_check = (struct clone_check){ .state = CLONE_UNKNOWN };
 	c->duplicate_node_key_retries = 0;
 	c->is_node_drained = false;
-	c->was_address_late = false;
+	c->is_address_awaited = false;
 }
 
 void cluster_erase_membership(struct cluster *c)

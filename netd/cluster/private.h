@@ -225,7 +225,7 @@ struct cluster {
 	enum cluster_phase phase;
 	bool started;
 	struct node_addr advertised_addr;
-	bool was_address_late;	  /* the wait after the boot ended while the host had no address */
+	bool is_address_awaited; /* gossip has started with the stored address, which is not here yet */
 	bool has_changed_address; /* see cluster_has_changed_address() */
 	/* of gossip: that of @advertised_addr, or a candidate while the host lacks it */
 	struct ip_addr gossip_source_ip;

@@ -66,8 +66,12 @@ static bool ready_marker_is_valid(const struct cluster *c, uint32_t generation)
 void cluster_write_ready_marker(const struct cluster *c)
 {
 	char id[NODE_ID_TEXT];
-	FILE *f = open_ready_marker_file(c, "we");
+	FILE *f;
 
+	/* With the marker, the next start would skip clone detection. */
+	if (c->is_address_awaited)
+		return;
+	f = open_ready_marker_file(c, "we");
 	if (!f)
 		return;
 	fprintf(f, "%s %u\n", node_id_text(&c->daemon->self.identity.id, id),

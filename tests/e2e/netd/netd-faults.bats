@@ -292,7 +292,7 @@ netd_start_clocked() {
 	netd_start "$@"
 }
 
-# start_without_address HOST [LINE…]: start netd with these settings, skip its wait of 70 s, and create the namespace c1
+# start_without_address HOST [LINE…]: start netd with these settings, skip its wait of 70 s, and attach c1
 start_without_address() {
 	on_host "$1" ip address flush dev eth0
 	netd_configure "$@"
@@ -300,51 +300,34 @@ start_without_address() {
 	REAL_TIMERS=0 netd_start_clocked "$1"
 	clock_set "$1" +71
 	container_new "$1" c1
+	network_everywhere warp "$1"
+	wait_for cni_adds "$1" warp c1
 }
 
-@test "a host whose address comes late is advised to set advertise, and a late clone displaces nobody" {
-	local address setting was
+@test "a host starts containers before its address comes, and a late clone displaces nobody" {
+	local was
 	ls /usr/lib/*/faketime/libfaketime.so.1 || skip "no libfaketime"
 	warp_with_one_each a b
-	address=$(host_ip b)
-	host_off b
-	host_boot b
-	start_without_address b
-	wait_for log_has b 'still has no address after 70 s'
-	run_overlay ADD b warp c1
-	error_is 11 'no address to advertise'
-	# Another network's address comes first.  No member answers there, so the node must not be tied to it.
-	on_host b ip address add 10.98.0.2/24 dev eth0
-	on_host b ip route add default via 10.98.0.1
-	wait_for phase_is b up
-	not grep 'advertise = ' <(heddle b doctor)
-	on_host b ip address add "$address/24" dev eth0
-	is_advised() { heddle b doctor --json | jq -r '.[] | select(.severity == "note").fix' | grep -F "Set $setting in"; }
-	setting="advertise = $address"
-	wait_for is_advised
+	# comes_late ADDRESS [SETTING]
+	comes_late() {
+		host_off b
+		host_boot b
+		start_without_address b "${@:2}"
+		on_host b ip address add "$1/24" dev eth0
+		all_is_well warp a b
+	}
+	comes_late "$(host_ip b)"
+	comes_late "$(host_ip b)" "advertise = $(host_ip b)"
+	comes_late 10.99.0.77
 
-	host_off b
-	host_boot b
-	start_without_address b "$setting"
-	wait_for cni_adds b warp c1
-	on_host b ip address add "$address/24" dev eth0
-	all_is_well warp a b
-	not grep advertise <(heddle b doctor)
-
-	# A clone with that setting runs containers too, but cannot gossip.  After a boot without the setting it is detected.
+	# A clone runs containers too, and is detected before it gossips.
 	was=$(generation a b)
 	host_start c
 	disk_restore c "$BATS_TEST_TMPDIR/b.disk"
-	start_without_address c "$setting"
-	network_everywhere warp c
-	wait_for cni_adds c warp c1
+	start_without_address c
 	on_host c ip address add "$(host_ip c)/24" dev eth0
+	wait_for log_has c "another host runs with this node's key: the one at"
 	container_misses c c1 "$(container_address a c1 4)"
-	netd_stop c
-	netd_configure c
-	on_host c rm /run/heddle/netd-ready
-	netd_start c
-	wait_for log_has c "another host runs with this node's key"
 	[[ $(generation a b) == "$was" ]]
 	all_is_well warp a b
 }

@@ -2,14 +2,12 @@
 /*
  * address-usage - count the used, quarantined and free addresses of an overlay's subnet
  *
- * A node's quarantine is not gossiped.  But a live node refuses a request for addresses only if it
- * has none that is free, so after all have refused, their unused addresses are in quarantine.
+ * A node's quarantine is not gossiped, so the unused addresses of other nodes count as free.
  */
 #include <stdlib.h>
 #include <sys/param.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/base/clock.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/memory.h"
 #include "netd/cluster/vni-subnet-alloc.h"
@@ -69,7 +67,6 @@ struct address_usage address_usage_count(const struct cluster_network *n, size_t
 	const struct cluster *c = n->nets->cluster;
 	const struct network_subnet *s = &n->def.net.subnets[i];
 	const struct range_map *map = get_range_map(n, i);
-	const int64_t remote_quarantine_ms = n->remote_quarantine_until[i] - clock_ms();
 	const struct span bounds = subnet_alloc_range(s);
 	AUTO(pool_clear) struct pool used = { 0 };
 	struct address_usage u = { 0 };
@@ -82,7 +79,7 @@ struct address_usage address_usage_count(const struct cluster_network *n, size_t
 		const struct span part = { MAX(range->first, bounds.first),
 					   MIN(range->last, bounds.last) };
 		uint64_t unused, quarantined = 0;
-		ms_t ms_left = (ms_t)MAX(remote_quarantine_ms, 0);
+		ms_t ms_left = 0;
 
 		/* A VIP is owned by a key that is no member's. */
 		u.in_use += !owner && range->first == range->last;
@@ -94,8 +91,6 @@ struct address_usage address_usage_count(const struct cluster_network *n, size_t
 			quarantined = blocks_count_quarantined(cluster_block_allocator(c),
 							       &n->def.address_spaces[i], part,
 							       cluster_now_ms(c), &ms_left);
-		else if (remote_quarantine_ms > 0)
-			quarantined = unused;
 		quarantined = MIN(quarantined, unused);
 		add_quarantined(&u, quarantined, ms_left);
 		u.available += unused - quarantined;

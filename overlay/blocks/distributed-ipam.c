@@ -280,10 +280,12 @@ int blocks_set_allocation_bounds(struct blocks *b, const struct grant_id *space,
 	struct space *s;
 	int r = get_or_create_address_space(b, space, &s, e);
 
-	if (r == 0)
-		s->allocation_bounds = bounds;
+	if (r < 0)
+		return r;
+	s->allocation_bounds = bounds;
+	s->is_subnet = true;
 
-	return r;
+	return 0;
 }
 
 int blocks_alloc_address(struct blocks *b, const struct grant_id *space, uint64_t *ret, ms_t now,
@@ -328,20 +330,15 @@ bool blocks_find_free_range(struct blocks *b, const struct grant_id *space, stru
 int blocks_alloc_quarantined(struct blocks *b, const struct grant_id *space, uint64_t *ret,
 			     struct err *e)
 {
-	struct span own;
-	uint64_t address_offset;
 	struct space *s;
 	int r = get_or_create_address_space(b, space, &s, e);
 
-	for (uint32_t i = 0; r == 0 && next_usable_range(b, s, &i, &own); i++)
-		if (pool_oldest_quarantined(&s->pool, own, &address_offset)) {
-			*ret = address_offset;
-			return pool_mark_address_used(&s->pool, address_offset);
-		}
-
 	if (r < 0)
 		return r;
-	return err_sys(e, ENOSPC, "all addresses of this node are in use");
+	if (!find_oldest_quarantined(b, s, ret))
+		return err_sys(e, ENOSPC, "all addresses of this node are in use");
+
+	return pool_mark_address_used(&s->pool, *ret);
 }
 
 uint64_t blocks_count_quarantined(struct blocks *b, const struct grant_id *space,

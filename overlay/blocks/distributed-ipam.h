@@ -123,7 +123,10 @@ const struct ledger *blocks_get_grant_ledger(const struct blocks *b);
 int blocks_create_address_space(struct blocks *b, uint64_t count, struct grant_id *ret, ms_t now,
 				struct err *e);
 
-/* Restrict dynamic allocation to @bounds; the default is the whole space. */
+/*
+ * Restrict dynamic allocation to @bounds; the default is the whole space.  This also marks the space as a
+ * network's subnet, in which a node that has nothing else asks for another's quarantined address.
+ */
 int blocks_set_allocation_bounds(struct blocks *b, const struct grant_id *space, struct span bounds,
 				 struct err *e);
 
@@ -144,8 +147,8 @@ bool blocks_find_free_range(struct blocks *b, const struct grant_id *space, stru
 			    ms_t now, struct span *ret);
 
 /*
- * Fallback after blocks_alloc_address() was denied: reuse a quarantined address, the oldest of the first
- * range that has one.  Return: 0, -ENOSPC if there is none, -ENOENT if the space is unknown.
+ * Fallback after blocks_alloc_address() was denied: reuse this node's oldest quarantined address.
+ * Return: 0, -ENOSPC if there is none, -ENOENT if the space is unknown.
  */
 int blocks_alloc_quarantined(struct blocks *b, const struct grant_id *space, uint64_t *ret,
 			     struct err *e);

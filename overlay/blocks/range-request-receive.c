@@ -54,7 +54,11 @@ static int evaluate_range_request(struct blocks *b, struct space *s, const block
 
 	if (pick_range_to_donate(b, s, m->prefetch, m->most, now, ret))
 		return -1;
-	return block_Refusal_NONE_FREE;
+	if (!m->accepts_quarantined || !find_oldest_quarantined(b, s, &ret->first))
+		return block_Refusal_NONE_FREE;
+	ret->last = ret->first;
+
+	return -1;
 }
 
 static void handle_range_request(struct blocks *b, struct space *s, const struct origin *o,

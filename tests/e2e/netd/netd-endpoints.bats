@@ -3,7 +3,7 @@
 #
 # netd's methods for endpoints and packets, in states that other tests pass through too quickly
 #
-# covers: netd/networks/{address-usage,ipam,endpoint-methods,endpoints,dead-endpoint-reclaim,remote-trace}.c overlay/rows/* tests/lib/c/ask.c
+# covers: netd/networks/{address-usage,ipam,endpoint-methods,endpoints,dead-endpoint-reclaim,remote-trace}.c overlay/rows/* overlay/blocks/range-request* tests/lib/c/ask.c
 # covers: netd/networks/orphaned-endpoints.c netd/plane/stale-networks.c
 
 # shellcheck disable=SC2154 # bats sets output
@@ -36,8 +36,8 @@ watches_suspect() {
 	sees a b suspect
 }
 
-@test "a full overlay says how many addresses are in quarantine, and when they return" {
-	local n
+@test "a full overlay gives its oldest quarantined address to a host that has none" {
+	local n released
 	cluster_start a b
 	[[ $(heddle a network create --driver overlay --subnet 10.78.1.0/30 tiny 2>&1) == *"no address left for a container"* ]]
 	[[ $(heddle a network create --driver overlay --subnet 10.78.0.0/29 small 2>&1) != *"no address"* ]]
@@ -53,15 +53,23 @@ watches_suspect() {
 	wait_for usage_is a 8 0 0
 	[[ $(heddle a doctor || :) == *"network small has no free address in 10.78.0.0/29 on any live node: 8 are in use"* ]]
 
-	heddle a detach c1
+	released=$(container_address a c1 4)
 	heddle a detach c2
+	heddle a detach c1
 	usage_is a 6 2 0
-	settle a b
-	container_new b c4
-	run heddle b attach --network small c4
-	[[ $status -ne 0 && $output =~ "other nodes hold 2 released addresses in quarantine, which return within "[0-9]+" s" ]]
-	usage_is b 6 2 0
-	for n in a b; do [[ $(heddle $n doctor || :) == *"6 are in use or reserved, and 2 are in quarantine and return within"* ]]; done
+	[[ $(heddle a doctor || :) != *"no free address"* ]]
+	# b takes the first for itself.
+	container_attach b c4 --network small
+	[[ $(container_address b c4 4) == "$released" ]]
+	will_reach a c3 "$released"
+	container_new b c5
+	fails_with 'no available IPv4 addresses' heddle b attach --network small c5
+
+	# b reuses its own released address before it asks for a's, which is older.
+	heddle a detach c3
+	heddle b detach c4
+	heddle b attach --network small c5
+	[[ $(container_address b c5 4) == "$released" ]]
 }
 
 @test "packet.watch also queries a suspect node" {

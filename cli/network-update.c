@@ -517,7 +517,7 @@ int command_network_update(const struct host_conf *host_conf, struct command_lin
 	overlay_warn_of_exposure(&job.new_net, net);
 	if (r < 0)
 		return r;
-	if (update_has_old_node(pending_nodes))
+	if (update_has_pending_live_node(pending_nodes))
 		return COMMAND_FAILED;
 
 	return json_array_size(report.failed) > 0 ? COMMAND_FAILED : COMMAND_OK;

@@ -107,8 +107,9 @@ A network that Podman created is updated in Podman's own file. Docker cannot cha
 # CLUSTER NETWORKS
 
 An update of a network with scope *swarm* or *global* reaches all nodes through *netd*(8). The command waits up to five seconds for them, and
-warns about those that lack the new settings, which *--json* lists as _pendingNodes_. They do not change the exit status, except for
-a node with a release before 2.8.0: it may ignore the update, so the status is 1, and its _reason_ is _old_.
+warns about those that lack the new settings, which *--json* lists as _pendingNodes_. The exit status is then 1, although the update is saved
+and keeps spreading. A node that is unreachable does not change the status: it applies the update when it returns.
+A node with a release before 2.8.0 may ignore the update, so it always counts; its _reason_ is _old_.
 The command also warns about a node that has another network of the same name. After *--internal=false*, it warns about a node where Docker
 still lists the network as internal, because containers there refer to Docker's old entry. Both kinds of node are in _pendingNodes_ too.
 

@@ -36,10 +36,10 @@ int update_save_cluster_network(const struct host_conf *host_conf, const struct 
  */
 json_t *update_wait_for_nodes(const struct host_conf *host_conf, const char *name);
 
-/* Whether that array has a node that is too old, and may thus ignore a restriction. */
-bool update_has_old_node(const json_t *pending);
+/* Whether that array has a node that is alive or too old, and may thus run without a restriction. */
+bool update_has_pending_live_node(const json_t *pending);
 
-/* Warn that such a @node may lack the settings of @name.  @kind: "network" or "service" */
+/* Warn that a @node that is too old may lack the settings of @name.  @kind: "network" or "service" */
 void update_warn_of_old_node(const char *kind, const char *name, const char *node);
 
 /* Explain a "reason" of netd's list "pending" other than "old", in words that follow "node NAME". */

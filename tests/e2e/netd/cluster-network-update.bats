@@ -91,7 +91,8 @@ update_refused() {
 	will_reach b c2 10.99.0.254
 
 	# Without the watcher
-	netd_ask a network.update '{"name": "web", "before": {}, "after": {"options": {"mtu": "1400"}}}'
+	fails_with 'node b has not applied them' heddle a network update --allow-egress 192.0.2.1 web
+	netd_ask a network.update '{"name": "web", "before": {"options": {"allow-egress": "192.0.2.1"}}, "after": {"options": {"mtu": "1400"}}}'
 	wait_for pending_is a web 'a unrepaired,b unrepaired'
 	[[ $(finding a 'node b has not applied them to its running containers') == 'On b: heddle repair' ]]
 	heddle b repair
@@ -176,7 +177,7 @@ netd_without_option() {
 	# It keeps the last settings that it understood, also after a restart.
 	heddle a network update -o mtu=1300 web
 	wait_for pending_is a web ''
-	heddle a network update -o mtu=1400 -o egress_rate=1mbit web
+	fails_with 'does not support them' heddle a network update -o mtu=1400 -o egress_rate=1mbit web
 	wait_for pending_is a web 'b unsupported'
 	netd_kill b
 	NETD=$BATS_TEST_TMPDIR/netd netd_start b
@@ -233,6 +234,7 @@ too_old_nodes_are() { [[ $(netd_ask "$1" node.list | jq -r '[.nodes[] | select(.
 	netd_stop b
 	netd_start b
 	wait_for too_old_nodes_are a ''
+	repair_watch b
 	heddle a network update -o mtu=1400 web
 	heddle a service create --network web other
 	[[ $(heddle a doctor) != *'before 2.8.0'* ]]

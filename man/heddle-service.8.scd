@@ -33,8 +33,8 @@ port on one of the service's tasks. The tasks are the network's containers that 
 *heddle-attach*(8)), on any host and under any engine. You do not register tasks: a container becomes a task when it starts, and stops
 being one when it exits.
 
-_SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters, digits, '-' and '\_'. Two services of a network whose names
-differ only in case have the same DNS name and the same tasks, and *service create* warns of that.
+_SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters, digits, '-' and '\_'. The names of a network's services
+must differ in more than case.
 
 # CREATE
 
@@ -63,8 +63,7 @@ status is 1, but the service exists: remove it and create it again, or start its
 	With _IMAGE_, these are passed on as the engine's *--cpus*, *--memory* and *--label*.
 
 *--network* _NETWORK_
-	The overlay network of the service and its tasks, by name or ID. Required.
-	A network with *--disable-dns* ignores aliases, so heddle warns of it.
+	The overlay network of the service and its tasks, by name or ID. Required. It must not have *--disable-dns*.
 
 *-p*, *--publish* _PORT_
 	Publish a port on every host of the cluster and forward it to the tasks: _8080:80_, _8080:80/udp_ or _8000-8002:80-82_. If you give
@@ -81,7 +80,7 @@ status is 1, but the service exists: remove it and create it again, or start its
 	to one service, at one address or CIDR. A host follows changes of its addresses within 2 seconds.
 
 	The port works only in the address families of the network: on an IPv4-only network, IPv6 clients are refused, as no port relay serves a
-	service. heddle warns of a port at an address of a family that the network lacks.
+	service. heddle refuses a port at an address of a family that the network lacks.
 
 	A container that publishes the same port keeps it on its host, and so does a listening program of root or of a system account. An
 	ordinary user's program loses its clients to the service. heddle warns of each of these on the host where you run the command. *service

@@ -71,22 +71,6 @@ static bool has_family(const json_t *network, uint8_t family)
 	return json_array_size(subnets) == 0;
 }
 
-/* A port without an address gets no warning: it works in the family that the network has. */
-static void warn_of_missing_family(const json_t *network, const json_t *port)
-{
-	const char *address = json_text(port, "hostIP");
-	const uint8_t family = get_family(address);
-
-	if (*address && !has_family(network, family))
-		notice_advise(xasprintf("%s port %u at %s reaches no task, because network %s has "
-					"no %s subnet",
-					json_text(port, "protocol"),
-					get_port_number(port, "publishedPort"), address,
-					json_text(network, "name"), ip_family_name(family)),
-			      ": ", "publish it at an %s address, or use a dual-stack network",
-			      ip_family_name(family == AF_INET ? AF_INET6 : AF_INET));
-}
-
 /* ---- other users of a port ------------------------------------------------- */
 
 /* A service's port, once for each address of this host at which it is published. */
@@ -229,7 +213,6 @@ void port_warnings_print(const json_t *service, const json_t *network, const jso
 
 		if (!is_requested(port, requested))
 			continue;
-		warn_of_missing_family(network, port);
 		local = list_local_ports(network, port, addresses);
 		if (local.count > 0)
 			warn_of_other_user(nft, json_text(service, "name"), &local);

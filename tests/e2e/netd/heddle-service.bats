@@ -71,9 +71,8 @@ known() { (($(netd_metric "$1" heddle_netd_services) == $2)); }
 	heddle a network rm web
 
 	heddle a network create --driver overlay --disable-dns plain
-	[[ $(heddle a service create --network plain hello 2>&1) == *'warning: network plain has no DNS'* ]]
-	heddle a network create --driver overlay named
-	[[ $(heddle a service create --network named other 2>&1) != *warning* ]]
+	fails_with 'network plain has no DNS' heddle a service create --network plain hello
+	none
 }
 
 @test "a script can name a service's network by ID, repeat a port, and reuse a VIP at once" {
@@ -90,8 +89,9 @@ known() { (($(netd_metric "$1" heddle_netd_services) == $2)); }
 	fails_with 'published twice, with different' heddle b service update --publish-add 8080:81 hello
 	[[ $(heddle b service ls --format '{{.Network}} {{.Ports}}') == 'web *:8080->80/tcp' ]]
 
-	run heddle b service create --network web Hello
-	[[ $status == 0 && $output == *'warning: services Hello and hello have the same DNS name'* ]]
+	fails_with 'would share the DNS name and the tasks of service hello' heddle b service create --network web Hello
+	fails_with 'network web has no IPv6 subnet' heddle b service create --network web -p '[::]:8086:80' other
+	fails_with 'network web has no IPv6 subnet' heddle b service update --publish-add '[::]:8086:80' hello
 	heddle b network create here
 	fails_with 'network here has the driver bridge, and a service needs an overlay' heddle b service create --network here other
 }

@@ -560,7 +560,7 @@ service_or_not() { netd_ask "$1" service.create "{\"name\": \"$2\", \"network\":
 @test "a VIP that netd reserved just before it was killed is released after the restart" {
 	local n address=
 	cluster_start a
-	network_create a warp
+	network_create a warp '{"dns": true}'
 	network_everywhere warp a
 	# The third write is the service's; one more or less may come before it.
 	for n in 3 4 2 5; do

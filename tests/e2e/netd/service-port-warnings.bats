@@ -55,7 +55,6 @@ contested_ports_get_warnings() {
 	warns 'container *own* keeps tcp port 8083 on this host*' update --publish-add 8083:80 shop
 	warns '' update --publish-add "$a:8084:80" --publish-add 8080:80/udp --publish-add 80 shop
 	warns '* keeps tcp port 8085 on this host*' update --publish-add 10.99.0.0/16:8085:80 shop
-	warns 'tcp port 8086 at ::/0 reaches no task, because network web has no IPv6 subnet*' update --publish-add '[::]:8086:80' shop
 	warns '' update --label-add a=b shop
 
 	wait_for answered_from outside "$a" 8084 task

@@ -14,7 +14,6 @@
 #include "host/repair/forward-guard.h"
 #include "cli/commands.h"
 #include "cli/docker-network-hint.h"
-#include "cli/doctor/netd-config.h"
 #include "cli/doctor/setting-addresses.h"
 #include "cli/network-connect.h"
 #include "cli/network-log.h"
@@ -180,7 +179,6 @@ static int cmd_network_create(const struct host_conf *host_conf, struct command_
 		return r;
 	warn_if_default_pod_network(host_conf, &request.net);
 	overlay_warn_of_exposure(&request.net, NULL);
-	netd_config_warn_of_unapplied_encrypt(host_conf, &request.net);
 	network_log_warn_of_audit_without_list(&request.net);
 	setting_warn_about_outbound_addresses(&request.net);
 	if (!is_draft_conf_dir(host_conf))

@@ -21,7 +21,8 @@ struct store;
 
 struct daemon {
 	struct ev_loop *loop;
-	struct config config; /* reloadable keys change on SIGHUP: see config_reload() */
+	struct config config;	 /* reloadable keys change on SIGHUP: see config_reload() */
+	const char *config_file; /* as for config_load() */
 	struct node_state self;
 	struct store *store;
 	struct control *control;

@@ -1,10 +1,10 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# An edit of netd.conf that netd has not applied, or that names no network: doctor's notes, and the warning of network create.
+# An edit of netd.conf that netd has not applied, or that names no network: doctor's notes, and its effect on network create.
 # netd-systemd.bats runs the commands that they suggest.
 #
-# covers: cli/doctor/netd-config.* netd/daemon.c netd/node/config.*
+# covers: cli/doctor/netd-config.* netd/daemon.c netd/node/config.* netd/networks/network-methods.c
 
 # shellcheck disable=SC2154 # capture sets what a command said
 load ../../lib/cluster
@@ -85,32 +85,24 @@ is_encrypted() { [[ $(heddle a network ls --filter "name=^$1\$" --format '{{.Enc
 	is_applied
 }
 
-@test "network create warns of an overlay that has missed a change of encrypt" {
+@test "a new overlay is encrypted if the file says so, even without a reload" {
 	cluster_found a
-	netd_configure a 'vxlan-port = 8472'
-	create --driver overlay before
-	[[ -z $errout ]] || fail "another key needs no warning"
-
 	netd_configure a 'encrypt = all'
-	create --driver overlay missed
-	[[ $errout == *'network missed is not encrypted, because netd has not applied encrypt = all in /run/netd.conf'* ]] || fail "it should warn"
-	not is_encrypted missed
-	create local
-	[[ -z $errout ]] || fail "a bridge is never encrypted"
+	create --driver overlay early
+	is_encrypted early
+	fails_with 'this node encrypts all networks' heddle a network create --driver overlay -o encrypted=false plain
 
 	netd_configure a 'encrypt = yes'
-	create --driver overlay mistyped
-	[[ $errout == *'network mistyped is not encrypted, and netd cannot load'*'expected one of asked, all'* ]] || fail "it should warn"
+	fails_with 'cannot tell whether netd.conf sets encrypt = all' heddle a network create --driver overlay plain
+	create local
+	create --driver overlay -o encrypted secret
+	create --driver overlay -o encrypted=false plain
+	not is_encrypted plain
 
 	netd_configure a 'encrypt = all'
 	reload
-	create --driver overlay applied
-	[[ $errout != *netd.conf* ]] || fail "netd has applied the file"
-	is_encrypted applied
-
 	netd_configure a
 	create --driver overlay still
-	[[ $errout == *'network still is encrypted, but netd has not applied the change of encrypt'* ]] || fail "it should warn"
 	is_encrypted still
 }
 

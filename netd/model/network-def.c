@@ -131,14 +131,11 @@ int network_def_check_ip_ranges(const struct network_def *d, struct err *e)
 		first = ip_net_first(&s->ip_range_cidr);
 		if (subnet_offset_of_ip(s, &first) >= NETWORK_DEF_ADDRESSES) {
 			r = err_cni(e, CNI_E_CONFIG,
-				    "network %s: --ip-range %s is ignored, because an overlay uses "
-				    "only the first 2^62 addresses of a subnet. Containers get "
-				    "addresses between %s and %s",
-				    d->net.name, ip_net_str(&s->ip_range_cidr, range),
-				    ip_str(&s->subnet.addr, from), ip_str(&last, to));
-			return err_advise(
-				e, r, ": ",
-				"to restrict them, create the network with a range in that part");
+				    "network %s: cannot use --ip-range %s, because an overlay uses "
+				    "only the first 2^62 addresses of a subnet",
+				    d->net.name, ip_net_str(&s->ip_range_cidr, range));
+			return err_advise(e, r, ": ", "choose a range between %s and %s",
+					  ip_str(&s->subnet.addr, from), ip_str(&last, to));
 		}
 	}
 

@@ -82,8 +82,8 @@ struct span subnet_alloc_range(const struct network_subnet *s);
 bool subnet_get_inner_range(const struct network_subnet *s, struct span *ret);
 
 /*
- * Check that no --ip-range of an overlay begins beyond NETWORK_DEF_ADDRESSES, where it has no effect.
- * Return: 0; -EINVAL, and @e says which addresses containers get instead.
+ * Check that no --ip-range of an overlay begins beyond NETWORK_DEF_ADDRESSES, where it would have no
+ * effect.  Only for new networks: a stored one may have such a range.  Return: 0 or -EINVAL.
  */
 int network_def_check_ip_ranges(const struct network_def *d, struct err *e);
 

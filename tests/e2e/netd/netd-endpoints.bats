@@ -120,13 +120,11 @@ own_addresses() { network_inspect "$1" "$2" | jq -r '.own | join(" ")'; }
 
 @test "an overlay names its limit for an IPv6 range or address, and honours those within it" {
 	cluster_start a
-	run heddle a network create --driver overlay --ipv6 --subnet fd77::/64 --ip-range fd77::8000:0:0:0/65 beyond
-	[[ $status == 0 && $output == *'warning: '*'is ignored'*'between fd77:: and fd77::3fff:ffff:ffff:ffff'* ]]
-	container_attach a c1 --network beyond
-	[[ $(container_address a c1 6) == fd77::[12] ]]
+	fails_with 'choose a range between fd77:: and fd77::3fff:ffff:ffff:ffff' \
+		heddle a network create --driver overlay --ipv6 --subnet fd77::/64 --ip-range fd77::8000:0:0:0/65 beyond
+	has_no_conflist a beyond
 
-	run heddle a network create --driver overlay --ipv6 --subnet fd78::/64 --ip-range fd78::2000:0:0:0/67 within
-	[[ $status == 0 && $output != *'is ignored'* ]]
+	heddle a network create --driver overlay --ipv6 --subnet fd78::/64 --ip-range fd78::2000:0:0:0/67 within
 	container_new a c2
 	fails_with 'choose an address up to fd78::3fff:ffff:ffff:ffff' heddle a attach --network within --ip6 fd78::4000:0:0:0 c2
 	heddle a attach --network within c2

@@ -17,7 +17,7 @@ creates() {
 	[[ $status == 0 && $(heddle "$1" network inspect "$2") == *"\"$3\""* ]] || fail "$output $(heddle "$1" network inspect "$2")"
 }
 
-@test "an automatic subnet avoids each host's name servers and routes, and as many as it can with a warning" {
+@test "an automatic subnet avoids each host's name servers and routes, or else the network needs --subnet" {
 	host_start a b
 	netd_configure a 'default-pools = 10.64.0.0/21 size 24'
 	on_host b sh -ec 'mkdir -p /run/systemd/resolve; echo nameserver 10.64.0.1 >/run/systemd/resolve/resolv.conf
@@ -33,10 +33,9 @@ creates() {
 	creates a first 10.64.4.0/24
 	[[ $output != *warning* ]]
 
-	# The routes cover the pool, so only single addresses count.
 	on_host a ip route add 10.64.0.0/10 dev eth0
-	creates a second 10.64.2.0/24
-	[[ $output == *"warning: "*"10.64.2.0/24, which overlaps 10.64."*"--subnet"* ]]
+	fails_with 'choose a subnet with --subnet' heddle a network create --scope swarm second
+	heddle a network create --scope swarm --subnet 10.21.0.0/24 second
 
 	on_host a ip route delete 10.64.0.0/10
 	creates a third 10.64.5.0/24

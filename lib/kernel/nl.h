@@ -111,7 +111,7 @@ extern _Thread_local int nl_dump_errno;
  * Send up to NL_GET_BATCH_SIZE queued get requests in one batch.  @cb receives each reply with the index of
  * its request; -ENOENT replies are skipped.  Return: 0 or an errno.
  */
-#define NL_GET_BATCH_SIZE 17
+#define NL_GET_BATCH_SIZE 18
 int nl_query_batch(struct nl *nl, void (*cb)(size_t at, const struct nlmsghdr *nlh, void *data),
 		   void *data, struct err *e);
 

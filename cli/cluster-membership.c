@@ -11,6 +11,7 @@
 #include "cli/cluster.h"
 #include "cli/commands.h"
 #include "cli/print/terminal-report.h"
+#include "cli/services/port-warnings.h"
 #include "host/base/netd-request.h"
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
@@ -225,6 +226,22 @@ static void exit_for_missing_address(const struct command_line *line)
 	command_exit_usage_error(line, &e);
 }
 
+/* Warn of the nodes with which this host cannot exchange the traffic of encrypted networks' ports. */
+static void warn_of_encrypted_ports(const struct host_conf *host_conf)
+{
+	AUTO_JSON json_t *list = NULL;
+	const json_t *service;
+	size_t i;
+
+	(void)netd_request_send(host_conf, "service.list", json_object(), NETD_REQUEST_MS, &list,
+				NULL);
+	json_array_foreach(json_object_get(list, "services"), i, service)
+		if (json_is_true(json_object_get(service, "encryptedPorts"))) {
+			port_warnings_print_limits(host_conf, service);
+			return;
+		}
+}
+
 static int cmd_cluster_join(const struct host_conf *host_conf, struct command_line *line,
 			    struct err *e)
 {
@@ -269,6 +286,8 @@ static int cmd_cluster_join(const struct host_conf *host_conf, struct command_li
 		return r;
 	if (r > 0)
 		notice_warn_error(e);
+	else
+		warn_of_encrypted_ports(host_conf);
 	r = netd_request_send(host_conf, "status", json_object(), NETD_REQUEST_MS, &status, e);
 	if (r < 0)
 		return r;

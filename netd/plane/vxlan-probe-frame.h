@@ -32,7 +32,7 @@ enum probe_flags {
 	PROBE_RECEIVED_SMALL = 2, /* from this probe's recipient */
 	PROBE_RECEIVED_LARGE = 4,
 	PROBE_WANTS_LARGE = 8,	/* the last large probe is getting old */
-	PROBE_WANTS_REPLY = 16, /* at once: the sender's published ports wait for it */
+	PROBE_WANTS_REPLY = 16, /* at once: the sender's hop of published ports is untested */
 };
 
 struct probe {

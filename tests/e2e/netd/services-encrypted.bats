@@ -12,14 +12,14 @@ load answered-by
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }
 
-# wireguard_blocked: host b drops WireGuard's packets, until wireguard_passes
+# wireguard_blocked HOST: it drops WireGuard's packets, until wireguard_passes
 wireguard_blocked() {
-	on_host b nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }
+	on_host "$1" nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }
 		add rule inet wall in udp dport 51840-51841 drop'
 }
-wireguard_passes() { on_host b nft delete table inet wall; }
+wireguard_passes() { on_host "$1" nft delete table inet wall; }
 
-has_switched() { netd_ask "$1" tunnel.list | jq_true '.encryption and .portFaults == []'; }
+hops_work() { netd_ask "$1" tunnel.list | jq_true '.encryption and .portFaults == []'; }
 status_says() { [[ $(heddle a cluster status) == *"$1"* ]]; }
 
 # echoes TEXT SOCAT-ADDRESS COMMAND…: the task returns the client's address, which is left in $seen, and TEXT
@@ -37,6 +37,13 @@ capture_start() {
 }
 captured() { grep -aq "$1" "$BATS_TEST_TMPDIR/wire"; }
 
+# wire_is_clean MARKER: the capture has reached a marker that is sent now, and has no secret
+wire_is_clean() {
+	on_host a socat -u - "UDP:$(host_ip b):9" <<<"$1"
+	wait_for captured "$1"
+	not captured secret
+}
+
 # has_sent_or_failed sport|dport PORT COMMAND…: no such TCP connection is established with an empty send queue
 has_sent_or_failed() { [[ $("${@:3}" ss -Htn state established "$1" = "$2" | awk '{ print $2 }') != 0 ]]; }
 
@@ -46,9 +53,166 @@ task() {
 	container_serve b "$2-task" 'SYSTEM:echo $SOCAT_PEERADDR; exec cat' 6
 }
 
+# A script that writes secrets until its connection ends, and copies what it reads to the file $1.
+SECRETS='cat <&0 >"$1" & exec 9<> <(:); while echo secret; do read -rt 0.01 -u 9; done'
+
+# stream_start: a new connection from outside through a to the task on b, on which both ends write
+stream_start() {
+	local file
+	file=$(mktemp -p "$BATS_TEST_TMPDIR")
+	host_background outside socat "TCP:$(host_ip a):8081,nodelay" "EXEC:bash $BATS_TEST_TMPDIR/secrets $file" 2>/dev/null
+	stream=$!
+	wait_for test -s "$file"
+}
+
+# has_stalled COMMAND…: each stream there has ended, or is retransmitting
+has_stalled() { ! "$@" ss -HtniO state established '( sport = 81 or dport = 8081 )' | grep -qv backoff:; }
+
 # bats test_tags=kernel
-@test "a published port is encrypted between hosts once WireGuard has worked, and then fails closed" {
-	local port open
+@test "no plain text is on the wire through a join without WireGuard, a flush, a stopped netd and a key rotation" {
+	local host stream dropped='dropped between this host and node b: WireGuard has no session'
+	host_start a b outside
+	cluster_found b
+	on_host a ip route replace default via "$(host_ip b)" # through the capture
+	gateway_answers b
+	heddle b network create --scope swarm -o encrypted vault
+	network_everywhere vault b
+	container_attach b task --network vault --alias shop
+	container_serve b task 'SYSTEM:echo secret-b'
+	echo "$SECRETS" >"$BATS_TEST_TMPDIR/secrets"
+	daemon_start b stream ip netns exec task socat TCP-LISTEN:81,fork,nodelay "EXEC:bash $BATS_TEST_TMPDIR/secrets /dev/null"
+	wait_for_server tcp 81 in_container b task
+	heddle b service create --network vault -p 8080:80 -p 8081:81 shop
+	capture_start
+
+	# The new host says what is wrong, and serves only its own tasks.
+	wireguard_blocked a
+	netd_start a
+	run heddle a cluster join "$(token_create b)" "$(host_ip b)"
+	[[ $status -eq 0 ]]
+	wait_for on_host a ip link show hb-6d6573680000
+	on_host a socat -u TCP:127.0.0.1:8080,connect-timeout=2 - || :
+	wire_is_clean joined
+	[[ $output == *"warning: "*"dropped between this host and node b"* ]]
+	wait_for hop_finding a error "$dropped"
+	container_attach a task --network vault --alias shop
+	container_serve a task 'SYSTEM:echo secret-a'
+	wait_for answered_by secret-a 127.0.0.1/8080
+	heddle a detach task
+	wireguard_passes a
+	wait_for answered_by secret-b 127.0.0.1/8080
+	wire_is_clean connected
+
+	repair_watch a b
+	for host in b a; do
+		stream_start
+		on_host "$host" nft flush ruleset
+		wait_for answered_by secret-b 127.0.0.1/8080
+		wire_is_clean "flushed-$host"
+		kill "$stream" || :
+
+		stream_start
+		netd_stop "$host"
+		answered_by secret-b 127.0.0.1/8080
+		on_host "$host" nft flush ruleset
+		heddle "$host" repair || : # it reports the stopped netd
+		wait_for has_stalled in_container b task
+		wait_for has_stalled on_host outside
+		wire_is_clean "stopped-$host"
+		kill "$stream" || :
+		netd_start "$host"
+		wait_for answered_by secret-b 127.0.0.1/8080
+	done
+
+	stream_start
+	netd_ask b key.rotate '{"step": "add"}'
+	wait_for netd_ask b key.rotate '{"step": "use"}'
+	for host in a b; do wait_for 60 not on_host "$host" ip link show heddle-wg0; done
+	wait_for answered_by secret-b 127.0.0.1/8080
+	wire_is_clean rotated
+}
+
+@test "plain VXLAN of the mesh reaches only the target ports of a plain network's tasks" {
+	local name mesh_mac uplink_mac
+	local -A address
+	# forge TO: a datagram to port 9, as from a machine that has a's address
+	forge() {
+		"$PY_DIR/vxlan.py" "/proc/$UNDERLAY_PID/ns/net" u0 "$uplink_mac" "$(host_ip a)" "$(host_ip b)" 16777104 "$mesh_mac" 203.0.113.9 "$1" forged
+	}
+	has_got() { grep -q "$2" "$BATS_TEST_TMPDIR/got-$1-b.log"; }
+	forged_arrives() { forge "${address[served]}" && has_got served forged; }
+	cluster_start a b
+	gateway_answers b
+	heddle b network create --scope swarm -o encrypted vault
+	heddle b network create --scope swarm open
+	heddle b network create --internal inner
+	heddle b service create --network open -p 8080:9/udp served
+	heddle b service create --network open -p 8081:80/udp other
+	heddle b service create --network vault -p 8082:9/udp encrypted
+	for name in served:open other:open encrypted:vault bridged:inner; do
+		container_attach b "${name%:*}" --network "${name#*:}"
+		name=${name%:*}
+		address[$name]=$(container_address b "$name" 4)
+		daemon_start b "got-$name" ip netns exec "$name" socat -u UDP-RECV:9 -
+		wait_for_server udp 9 in_container b "$name"
+	done
+	address[host]=$(host_ip b)
+	daemon_start b got-host socat -u UDP-RECV:9 -
+	wait_for_server udp 9 on_host b
+	uplink_mac=$(on_host b ip -j link show eth0 | jq -r '.[0].address')
+	mesh_mac=$(on_host b ip -j link show hb-6d6573680000 | jq -r '.[0].address')
+
+	wait_for forged_arrives
+	for name in other encrypted bridged host; do
+		forge "${address[$name]}"
+		on_host b socat -u - "UDP:${address[$name]}:9" <<<last
+		wait_for has_got "$name" last
+		not has_got "$name" forged
+	done
+}
+
+# Each datagram is a new flow, and none is sent again.
+# bats test_tags=slow
+@test "a rolling upgrade loses no request, and new tasks are served after a downgrade" {
+	local BEFORE host client now=$NETD
+	# start_task NAME
+	start_task() {
+		container_attach b "$1" --network vault --alias shop
+		daemon_start b "$1" ip netns exec "$1" "$PY_DIR/tell.py" serve "$1"
+		wait_for_server udp 80 in_container b "$1"
+	}
+	is_served_by() { on_host outside "$PY_DIR/tell.py" ask 1 udp "$(host_ip a)" 8080 | grep -q "^$1 "; }
+	has_more_replies() { (($(wc -l <"$BATS_TEST_TMPDIR/replies") > $1)); }
+	build_before ''
+	NETD=$BEFORE
+	cluster_start a b
+	host_start outside
+	heddle b network create --scope swarm -o encrypted vault
+	start_task first
+	heddle b service create --network vault -p 8080:80/udp shop
+	wait_for hops_work a
+	wait_for hops_work b
+	wait_for is_served_by first
+	host_background outside bash -c 'while "$0" ask 200 udp "$1" 8080; do :; done' "$PY_DIR/tell.py" "$(host_ip a)" >"$BATS_TEST_TMPDIR/replies"
+	client=$!
+	for NETD in "$now" "$BEFORE"; do
+		for host in b a; do
+			netd_stop "$host"
+			netd_start "$host"
+			settle a b
+			wait_for hops_work "$host"
+			wait_for has_more_replies $(($(wc -l <"$BATS_TEST_TMPDIR/replies") + 400))
+		done
+	done
+	kill "$client"
+	not grep -v '^first ' "$BATS_TEST_TMPDIR/replies"
+	start_task second
+	wait_for is_served_by second
+}
+
+# bats test_tags=kernel
+@test "an encrypted port carries all clients and sizes, and fails closed" {
+	local port
 	cluster_start a b
 	host_start outside
 	port=TCP:$(host_ip a):8080
@@ -59,33 +223,12 @@ task() {
 	task vault shop
 	task open blog
 	heddle a service create --network open -p 8081:80 blog
-
-	# Without a session the port works, and the commands say that it is unencrypted.
-	wireguard_blocked
 	on_host a sh -ec 'ip6tables-nft -A INPUT -i eth0 -j ACCEPT; ip6tables-nft -P INPUT DROP' # no rule for heddle-wg0
-	# The command waits only so long.  A stalled b has not published a key by then, or counts as dead and gets no warning.
-	creates_with_warning() {
-		run heddle a service create --network vault -p 8080:80 -p 8080:80/udp shop
-		[[ $status -eq 0 && $output == *"warning: "*"unencrypted between this host and node b: WireGuard has no session"* ]] && return
-		echo "$output"
-		heddle a service rm shop
-		false
-	}
-	wait_for creates_with_warning
-	wait_for status_says "unencrypted between this host and node b"
-	wait_for echoes early "$port" on_host outside
-	mkfifo "$BATS_TEST_TMPDIR/open"
-	exec {open}<>"$BATS_TEST_TMPDIR/open"
-	host_background outside socat "PIPE:$BATS_TEST_TMPDIR/open,rdonly!!CREATE:$BATS_TEST_TMPDIR/replies" "$port"
-	wait_for test -s "$BATS_TEST_TMPDIR/replies"
+	capture_start
+	heddle a service create --network vault -p 8080:80 -p 8080:80/udp shop
 
 	# Host a has no container in the network at first.
-	wireguard_passes
-	wait_for has_switched a
-	wait_for has_switched b
-	capture_start
-	echo secret-open >&"$open"
-	wait_for grep -q secret-open "$BATS_TEST_TMPDIR/replies"
+	wait_for echoes secret "$port" on_host outside
 	echoes "$(printf 'secret%.0s' {1..2000})" "$port" on_host outside
 	[[ $seen == '[0000:0000:0000:0000:0000:ffff:0a63:0003]' ]] # the address of outside
 	echoes secret "TCP:[$(host_ip6 a)]:8080" on_host outside
@@ -103,16 +246,16 @@ task() {
 	run heddle a doctor
 	[[ $status -ne 0 && $output == *"dropped between this host and node b"*"accept UDP port 4789 on heddle-wg0 and heddle-wg1"* ]]
 	on_host a ip6tables-nft -A OUTPUT -o heddle-wg+ -p udp --dport 4789 -j ACCEPT
-	wait_for has_switched a # if probes were lost meanwhile, the fault lasts until the next one
+	wait_for hops_work a # if probes were lost meanwhile, the fault lasts until the next one
 	wait_for echoes secret "$port" on_host outside
 	on_host a ip6tables-nft -P OUTPUT ACCEPT
 
-	wireguard_blocked
+	wireguard_blocked b
 	host_reboot a
 	wait_for status_says "dropped between this host and node b"
 	wait_for echoes public TCP:127.0.0.1:8081 on_host a
 	not echoes secret "$port" on_host outside
-	wireguard_passes
+	wireguard_passes b
 	wait_for echoes secret "$port" on_host outside
 
 	# The plain network's port stays as it was, which also proves the capture.
@@ -145,58 +288,47 @@ publish_vault() {
 }
 
 # bats test_tags=kernel
-@test "a pair switches only after a probe has crossed the hop, and never switches back" {
+@test "service create, doctor and why name a firewall inside WireGuard" {
 	local port=TCP:127.0.0.1:8080
 	cluster_start a b
 	hop_blocked b
-	publish_vault
-	wait_for hop_finding a note "unencrypted between this host and node b: $HOP_LOST"
-	wait_for hop_finding b note "unencrypted between this host and node a: $HOP_LOST"
-	wait_for echoes early "$port" on_host a
-
-	hop_opened b
-	wait_for has_switched a
-	wait_for has_switched b
 	capture_start
-	echoes secret "$port" on_host a
-
-	hop_blocked b
+	run publish_vault
+	[[ $status -eq 0 && $output == *"warning: "*"dropped between this host and node b"* ]]
 	wait_for hop_finding a error "dropped between this host and node b: $HOP_LOST"
 	status_says 'none arrive there'
 	not echoes secret "$port" on_host a
 	why_names_hop() { [[ $(heddle a why "$(host_ip a):8080") == *'lost in WireGuard of published ports (UDP port 51840'*'On b: heddle doctor'* ]]; }
 	wait_for why_names_hop
-	hop_finding b error "dropped between this host and node a: $HOP_LOST"
-	on_host a socat -u - "UDP:$(host_ip b):9" <<<last
-	wait_for captured last
-	not captured secret
+	wait_for hop_finding b error "dropped between this host and node a: $HOP_LOST"
+	hop_opened b
+	wait_for echoes secret "$port" on_host a
+	wait_for hops_work a
+	wire_is_clean last
 }
 
-@test "a pair switches and stays healthy although a bridge firewall drops the probes" {
+@test "a hop stays healthy although a bridge firewall drops the probes" {
 	# drops_probes COUNT: b sends one every five seconds, and a hop is dead after 17.5
 	drops_probes() { (($(on_host a nft -j list counter bridge wall probes | jq '.nftables[1].counter.packets') >= $1)); }
 	cluster_start a b
 	on_host a nft 'add table bridge wall; add chain bridge wall in { type filter hook input priority 0; policy drop; }
 		add counter bridge wall probes; add rule bridge wall in ether type { ip, ip6, arp } accept'
 	publish_vault
-	wait_for has_switched a
-	wait_for has_switched b
+	wait_for hops_work a
+	wait_for hops_work b
 	on_host a nft add rule bridge wall in ether type 0x88b5 counter name probes
 	wait_for drops_probes 5
-	has_switched a
-	has_switched b
+	hops_work a
+	hops_work b
 	capture_start
 	echoes secret TCP:127.0.0.1:8080 on_host a
-	on_host a socat -u - "UDP:$(host_ip b):9" <<<last
-	wait_for captured last
-	not captured secret
+	wire_is_clean last
 }
 
 @test "a VIP and a published port each avoid a task only if their own way is dead" {
 	local host vip port=127.0.0.1/8080
 	is_dead_way() { netd_ask a tunnel.list | jq_true --arg way "$1" '[.tunnels[].ways[] | select(.unreachable).way] == [$way]'; }
 	cluster_start a b
-	hop_blocked a
 	heddle a network create --scope swarm -o encrypted vault
 	network_everywhere vault a b
 	for host in a b; do
@@ -206,34 +338,16 @@ publish_vault() {
 	heddle a service create --network vault -p 8080:80 shop
 	vip=$(netd_ask a service.inspect '{"name": "shop"}' | jq -r '.vips[0] | sub("/.*"; "")')/80
 
-	# The pair has not switched, so its ports take plain VXLAN.
+	on_host a nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }
+		add rule inet wall in udp dport 4789 @th,96,24 != 16777105 drop' # all but the hop's VNI
 	wait_for is_dead_way encrypted
 	wait_for answered_by a "$vip"
 	wait_for answered_by 'a b' "$port"
 
-	hop_opened a
-	wait_for has_switched a
-	wait_for has_switched b
-	on_host a nft 'insert rule inet wall in udp dport 4789 @th,96,24 16777105 drop' # the hop's VNI
+	on_host a nft 'flush chain inet wall in; add rule inet wall in udp dport 4789 @th,96,24 16777105 drop'
 	wait_for is_dead_way ports
 	wait_for answered_by a "$port"
 	wait_for answered_by 'a b' "$vip"
-}
-
-@test "with encrypt = all on one node, both switch after the handshake, and a dead hop is an error" {
-	host_start a b
-	cluster_found a
-	netd_configure b 'encrypt = all'
-	cluster_join b a
-	settle a b
-	hop_blocked b
-	publish_vault
-	wait_for hop_finding a error "dropped between this host and node b: $HOP_LOST"
-	wait_for hop_finding b error "dropped between this host and node a: $HOP_LOST"
-	not echoes secret TCP:127.0.0.1:8080 on_host a
-	hop_opened b
-	wait_for echoes secret TCP:127.0.0.1:8080 on_host a
-	wait_for has_switched a
 }
 
 # bats test_tags=kernel
@@ -246,10 +360,9 @@ publish_vault() {
 	container_attach b task --network vault --alias shop
 	container_attach a other --network vault # so that NAT stays in use
 	netd_ask a tunnel.list | jq_true 'has("portFaults") | not' # service create waits for this list
-	run heddle a service create --network vault -p 8080:80 shop
-	[[ $output == *unencrypted* ]] || has_switched a
-	wait_for has_switched a
-	wait_for has_switched b
+	heddle a service create --network vault -p 8080:80 shop
+	wait_for hops_work a
+	wait_for hops_work b
 	cd "$BATS_TEST_TMPDIR"
 	mkfifo client task
 	exec {client}<>client {task}<>task
@@ -268,9 +381,7 @@ publish_vault() {
 	echo secret >&"$task"
 	wait_for has_sent_or_failed dport 8080 on_host a
 	wait_for has_sent_or_failed sport 80 in_container b task
-	on_host a socat -u - "UDP:$(host_ip b):9" <<<last
-	wait_for captured last
-	not captured secret
+	wire_is_clean last
 }
 
 # The task's host does not know the smaller MTU of a host that has no container in the network.
@@ -287,8 +398,8 @@ publish_vault() {
 	network_everywhere vault a b
 	task vault shop
 	heddle a service create --network vault -p 8080:80 shop
-	wait_for has_switched a
-	wait_for has_switched b
+	wait_for hops_work a
+	wait_for hops_work b
 	wait_for echoes small TCP:127.0.0.1:8080 on_host a
 	for at in "$(host_ip a)" 127.0.0.1; do echoes "$large" "TCP:$at:8080" on_host a; done
 }

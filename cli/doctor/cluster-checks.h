@@ -27,12 +27,6 @@ void doctor_report_suspect_nodes(struct doctor *d, const json_t *nodes);
 /* Print each finding and its fix on stdout. */
 void doctor_print_findings(const json_t *findings);
 
-/*
- * What names @node of node.list's @nodes in a command: its name, or its ID if another node has that
- * name too.  Return: borrowed from @node.
- */
-const char *doctor_get_unique_node_name(const json_t *nodes, const json_t *node);
-
 /* Print doctor's finding on stderr for each forgotten or locked-out one of node.list's @nodes. */
 void doctor_warn_of_forgotten_nodes(const json_t *nodes);
 

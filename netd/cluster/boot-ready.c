@@ -173,9 +173,10 @@ int cluster_require_ip_allocation(struct cluster *c, struct err *e)
 	int r;
 
 	if (cluster_is_locked_out(c)) {
-		r = err_cni(e, CNI_E_AGAIN,
-			    "this node was forgotten, and a key rotation has locked it out of its "
-			    "cluster");
+		r = err_cni(
+			e, CNI_E_AGAIN,
+			"this node is locked out of its cluster, because it was forgotten or has "
+			"left");
 		return err_advise(
 			e, r, ": ",
 			"run heddle cluster leave --force, and join again with a new token");

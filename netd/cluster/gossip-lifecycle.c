@@ -294,6 +294,7 @@ void cluster_stop_gossip(struct cluster *c, bool has_left_cluster)
 			c->subscribers[i].on_gossip_stopping(c->subscribers[i].ctx,
 							     has_left_cluster);
 	cluster_fail_forget_calls(c);
+	join_handshake_cancel(c->handshaker);
 	preauth_close_all_conns(c->preauth);
 	streams_close_all(c->streams);
 	if (!has_left_cluster)

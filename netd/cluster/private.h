@@ -27,7 +27,7 @@
  *	path-fault.c		the cause of a dead path to a member
  *	member-paths.c		the interfaces on which members have answered
  *	member-probe.c		whether a member answers on a path
- *	forgotten-member.c		forgotten nodes that have returned
+ *	forgotten-member.c		the lockout of former members
  *	misbehaving-nodes.c		misbehaving members
  *	owned-ranges-json.c		ranges of addresses, and their owners
  *	clone-detect.c		clone detection

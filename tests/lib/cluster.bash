@@ -328,6 +328,12 @@ repair_watch() {
 	done
 }
 
+# update_unwatched HOST ARGUMENT…: heddle network update, which may fail because another host has containers and no watcher
+update_unwatched() {
+	local said
+	said=$(heddle "$1" network update "${@:2}" 2>&1) || [[ $said == *'has not applied them to its running containers'* ]] || fail "$said"
+}
+
 status_is_good() {
 	run_overlay STATUS "$@"
 	[[ $status -eq 0 && -z $output ]] || { echo "STATUS on $1: $output" >&2; return 1; }

@@ -100,7 +100,7 @@ has_no_rules_for() { [[ $(on_host a nft list ruleset) != *"$1"* ]]; }
 	misses_db in_container a open
 
 	netd_start a
-	heddle a network update --internal=false web
+	update_unwatched a --internal=false web
 	wait_for reaches_db in_container a open
 	misses_db in_container a plain
 }
@@ -109,7 +109,7 @@ has_no_rules_for() { [[ $(on_host a nft list ruleset) != *"$1"* ]]; }
 	start_hosts -o ip-masq=false --allow-ingress 192.0.2.1
 	misses_db on_host lan
 
-	heddle a network update --allow-ingress "$(host_ip lan)" web
+	update_unwatched a --allow-ingress "$(host_ip lan)" web
 	[[ $(families_arriving on_host lan) == 4 ]]
 	on_host a nft flush ruleset
 	wait_for on_host a nft list set inet heddle allow_bridges
@@ -122,7 +122,7 @@ has_no_rules_for() { [[ $(on_host a nft list ruleset) != *"$1"* ]]; }
 	on_host a nft flush ruleset
 	will_host_reach a "${DB[0]}"
 	[[ $(families_arriving on_host lan) == 4 ]]
-	heddle a network update --allow-ingress all web
+	update_unwatched a --allow-ingress all web
 	wait_for reaches_db on_host lan
 }
 

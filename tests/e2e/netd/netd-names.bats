@@ -359,7 +359,7 @@ page_names() { page_lines | sed '1,/heddle network create/d'; }
 		db web A soon: NOERROR $IP4_web
 		db www.example.com A: NOERROR 192.0.2.2
 	END
-	heddle b network update --dns-servers-rm 127.0.0.2 warp
+	update_unwatched b --dns-servers-rm 127.0.0.2 warp
 	answers b <<<'db www.example.com A soon: NOERROR 192.0.2.1'
 }
 

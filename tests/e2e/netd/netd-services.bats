@@ -191,7 +191,7 @@ answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | j
 	heddle a service create --network web -p 8080:80 hello
 	settle a b
 	task b old hello
-	heddle a network update --internal=false web
+	update_unwatched a --internal=false web
 	settle a b
 	task b new hello
 	# seen_by HOST: which tasks see the address of a client outside the cluster
@@ -244,7 +244,7 @@ answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | j
 		done
 	done
 	# The route follows the network.
-	heddle a network update --opt-rm mtu web
+	update_unwatched a --opt-rm mtu web
 	has_only_default_route() { [[ $(on_host a ip route show table 1045104 | wc -l) == 1 ]]; }
 	wait_for has_only_default_route
 }

@@ -144,7 +144,7 @@ b_says() {
 	for n in {1..20}; do
 		echo "add table inet other$n; add chain inet other$n out { type filter hook output priority $n; }"
 	done | on_host a nft -f -
-	heddle a network update --allow-ingress 192.168.1.0/24 web
+	update_unwatched a --allow-ingress 192.168.1.0/24 web
 	wait_for says a 1 '--allow-ingress-add 10.99.0.77' 10.99.0.77 :8080
 }
 

@@ -3,14 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/doctor/ask-engines.h"
 #include "cli/doctor/doctor.h"
 #include "host/attachments/gwbridge-port.h"
 #include "host/networks/tunnel-dns.h"
 #include "host/why/allow-list-steps.h"
 #include "host/why/other-networks.h"
 #include "lib/base/cleanup.h"
-#include "lib/docker/endpoint-record.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/kernel/link.h"
@@ -18,8 +16,6 @@
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
-
-#define LAST_DOCKER_WITH_WINDOW 27
 
 static void check_tunnels(struct doctor *d, const struct network *net,
 			  const struct allow_list *egress)
@@ -106,50 +102,6 @@ static const struct network *find_enforcing_network(const struct doctor *d)
 	return NULL;
 }
 
-/* Return: an endpoint of @net for which dockerd adds a spare interface, or NULL. */
-static const struct inventory_endpoint *find_endpoint_with_spare(const struct doctor *d,
-								 const struct network *net)
-{
-	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
-		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
-		AUTO(docker_endpoint_freep) struct docker_endpoint *record = NULL;
-
-		if (ep->engine_container_id && strcmp(ep->network, net->name) == 0)
-			record = docker_endpoint_load(ep->container_id);
-		if (record && docker_endpoint_expects_spare(record))
-			return ep;
-	}
-
-	return NULL;
-}
-
-/* Up to Docker 27, a container runs before the driver can guard its spare (drivers/docker/join-wait.h). */
-static void check_spares(struct doctor *d)
-{
-	AUTO(engine_info_freep) struct engine_info *info = NULL;
-
-	for (const struct network *net = d->store.networks;
-	     net < d->store.networks + d->store.n_networks; net++) {
-		const struct inventory_endpoint *ep = conflist_has_enforced_list(net->conflist)
-							      ? find_endpoint_with_spare(d, net)
-							      : NULL;
-
-		if (!ep)
-			continue;
-		if (!info && !doctor_has_answer(d, ENGINE_DOCKER, engine_get_docker_info(&info)))
-			return;
-		if (!info || info->major_version == 0 ||
-		    info->major_version > LAST_DOCKER_WITH_WINDOW)
-			return;
-		if (network_is_bridge(net))
-			doctor_report(d, CAUSE_ALLOW_LIST_BESIDE_SPARE, net->name, ep->display_name,
-				      info->version);
-		else
-			doctor_report(d, CAUSE_ALLOW_LIST_BESIDE_SPARE_ON_OVERLAY, net->name,
-				      ep->display_name, info->version);
-	}
-}
-
 /* The container has started before its network had the list, or with release 2.6.0 or earlier. */
 static int check_unknown_spares(struct doctor *d, struct err *e)
 {
@@ -199,7 +151,6 @@ int doctor_check_allow_lists(struct doctor *d, struct err *e)
 		check_mark_bit(d, &d->store.networks[i], "portmap", "markMasqBit");
 		check_network(d, &d->store.networks[i]);
 	}
-	check_spares(d);
 
 	return check_unknown_spares(d, e);
 }

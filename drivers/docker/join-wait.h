@@ -3,7 +3,8 @@
  * join-wait - after a Join, watch the container's namespace until dockerd has configured it
  *
  * Up to Docker 27 the namespace is created after Join, and no call follows, so this wait races the container's first
- * instruction with the guards, the resolver and the routes.  It therefore never calls dockerd's API, which blocks during the
+ * instruction with the resolver and the routes.  (Until the guards are in place, gwbridge-closure.h and hidden-gateway.h stand in.)
+ * It therefore never calls dockerd's API, which blocks during the
  * container's start, and at boot during that of all containers.  A child process does that.
  */
 #ifndef DOCKER_JOIN_WAIT_H

@@ -39,11 +39,9 @@ static struct dns_servers read_host_servers(void)
 	return servers;
 }
 
-/* Whether it is certain that neither the container @id nor dockerd has --dns. */
-static bool has_servers_of_host(const char *id)
+/* Whether it is certain that neither the container @id nor dockerd has --dns.  @container: its host config, or NULL */
+static bool has_servers_of_host(const char *id, const struct engine_container *container)
 {
-	AUTO(engine_container_freep)
-	struct engine_container *container = dockerd_store_read_host_config(id);
 	AUTO_JSON json_t *of_daemon = NULL;
 	struct err e;
 
@@ -81,13 +79,17 @@ static void record_servers(struct sandbox *s)
 {
 	const struct dockerd_sandbox stored = dockerd_store_read_sandbox(s->netns_path);
 	struct dns_servers servers = stored.container_side_servers;
+	AUTO(engine_container_freep) struct engine_container *config = NULL;
 
 	if (stored.has_dns_servers)
 		s->state.are_dns_servers_final = true;
 	else
 		servers = read_host_servers();
-	if (servers.count > 0 && !has_servers_of_host(stored.container_id))
+	if (servers.count > 0)
+		config = dockerd_store_read_host_config(stored.container_id);
+	if (servers.count > 0 && !has_servers_of_host(stored.container_id, config))
 		servers.count = 0;
+	s->state.has_net_admin = config && config->has_net_admin;
 	set_located_servers(&s->state, &servers);
 }
 

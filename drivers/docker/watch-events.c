@@ -36,9 +36,11 @@
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/dockerd-gate.h"
 #include "drivers/docker/changed-containers.h"
+#include "drivers/docker/changed-lists.h"
 #include "drivers/docker/compat/adopt.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/fallback-names.h"
+#include "drivers/docker/gwbridge-closure.h"
 #include "drivers/docker/network-order.h"
 #include "drivers/docker/sandbox.h"
 #include "drivers/docker/stale-endpoints.h"
@@ -164,6 +166,7 @@ static void retry_when_due(const struct driver *d, struct retry *retry)
 struct network_sync {
 	int64_t due_ms;			  /* ms */
 	bool has_outdated_docker_network; /* which may become unused */
+	bool are_guards_fresh;		  /* see changed_lists_refresh_guards() */
 };
 
 static void sync_networks(const struct driver *d, struct network_sync *sync)
@@ -189,6 +192,8 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 	if (sync->has_outdated_docker_network &&
 	    (is_removal || event.kind == ENGINE_EVENT_DISCONNECTED))
 		sync->due_ms = MIN(sync->due_ms, clock_ms() + RELEASE_MS);
+	if (event.kind == ENGINE_EVENT_NETWORK_REMOVED)
+		sync->are_guards_fresh = false;
 	/* The removed network may have had the name of an overlay. */
 	if (health && event.kind == ENGINE_EVENT_NETWORK_REMOVED)
 		sync->due_ms = MIN(sync->due_ms, clock_ms() + RELEASE_MS);
@@ -240,9 +245,13 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 		}
 		/* Watch first, as a network may appear during the sync. */
 		store_watch_conf_dirs(d->host_conf, files);
+		if (!sync.are_guards_fresh)
+			changed_lists_refresh_guards(d);
+		sync.are_guards_fresh = true;
 		if (is_sync_due) {
 			sync_networks(d, &sync);
 			sandbox_restart_resolvers(d);
+			gwbridge_closure_release(""); /* the last release may have been killed */
 			reports_health = can_have_services(d);
 		}
 		retry_when_due(d, &retry);
@@ -258,7 +267,7 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 		if (fds[2].revents)
 			return;
 		if (store_has_changed(files))
-			sync.due_ms = 0;
+			sync = (struct network_sync){ .due_ms = 0 };
 		if (!fds[1].revents)
 			continue;
 		if (getline(&line, &size, events) <= 0)

@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/filter.h>
 #include <linux/if_ether.h>
 #include <linux/pkt_cls.h>
 #include <linux/pkt_sched.h>
@@ -111,14 +112,36 @@ void tc_put_ingress(struct nl *nl, int index)
 	mnl_attr_put_strz(req, TCA_KIND, "ingress");
 }
 
-static void tc_put_filter_header(struct nlmsghdr *req, int index, uint32_t parent, uint32_t handle)
+static void tc_put_filter_header(struct nlmsghdr *req, int index, uint32_t parent, uint32_t handle,
+				 const char *kind)
 {
 	struct tcmsg *tcm;
 
 	tc_put_header(req, index, parent, handle);
 	tcm = mnl_nlmsg_get_payload(req);
 	tcm->tcm_info = TC_H_MAKE(FILTER_PRIORITY << 16, htons(ETH_P_ALL));
-	mnl_attr_put_strz(req, TCA_KIND, "u32");
+	mnl_attr_put_strz(req, TCA_KIND, kind);
+}
+
+void tc_put_drop_all(struct nl *nl, int index)
+{
+	static const struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, TC_ACT_SHOT);
+	struct nlmsghdr *req = nl_put(nl, RTM_NEWQDISC, NLM_F_CREATE,
+				      "add a clsact qdisc to interface number %d", index);
+
+	tc_put_header(req, index, TC_H_CLSACT, INGRESS_HANDLE);
+	mnl_attr_put_strz(req, TCA_KIND, "clsact");
+	for (uint32_t hook = TC_H_MIN_INGRESS; hook <= TC_H_MIN_EGRESS; hook++) {
+		struct nlattr *options;
+
+		req = nl_put(nl, RTM_NEWTFILTER, NLM_F_CREATE, "close interface number %d", index);
+		tc_put_filter_header(req, index, TC_H_MAKE(TC_H_CLSACT, hook), 1, "bpf");
+		options = mnl_attr_nest_start(req, TCA_OPTIONS);
+		mnl_attr_put_u16(req, TCA_BPF_OPS_LEN, 1);
+		mnl_attr_put(req, TCA_BPF_OPS, sizeof(drop), &drop);
+		mnl_attr_put_u32(req, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);
+		mnl_attr_nest_end(req, options);
+	}
 }
 
 static void tc_put_mirred(struct nl *nl, int index, bool has_clsact, int target, int eaction)
@@ -137,7 +160,7 @@ static void tc_put_mirred(struct nl *nl, int index, bool has_clsact, int target,
 				      "redirect interface number %d to number %d", index, target);
 	struct nlattr *options, *actions, *first, *mirred;
 
-	tc_put_filter_header(req, index, has_clsact ? CLSACT_INGRESS : INGRESS_HANDLE, 0);
+	tc_put_filter_header(req, index, has_clsact ? CLSACT_INGRESS : INGRESS_HANDLE, 0, "u32");
 	options = mnl_attr_nest_start(req, TCA_OPTIONS);
 	mnl_attr_put_u32(req, TCA_U32_CLASSID, TC_H_MAKE(1 << 16, 1));
 	mnl_attr_put(req, TCA_U32_SEL, sizeof(match_all.bytes), &match_all);
@@ -172,6 +195,11 @@ static void put_qdisc_delete(struct nl *nl, int index, uint32_t parent, uint32_t
 	mnl_attr_put_strz(req, TCA_KIND, kind);
 }
 
+void tc_put_del_clsact(struct nl *nl, int index)
+{
+	put_qdisc_delete(nl, index, TC_H_CLSACT, INGRESS_HANDLE, "clsact");
+}
+
 void tc_put_del_tbf(struct nl *nl, int index)
 {
 	put_qdisc_delete(nl, index, TC_H_ROOT, ROOT_HANDLE, "tbf");
@@ -187,7 +215,7 @@ void tc_put_del_redirect(struct nl *nl, int index, uint32_t handle)
 	struct nlmsghdr *req = nl_put(nl, RTM_DELTFILTER, 0,
 				      "remove the redirection of interface number %d", index);
 
-	tc_put_filter_header(req, index, CLSACT_INGRESS, handle);
+	tc_put_filter_header(req, index, CLSACT_INGRESS, handle, "u32");
 }
 
 /* ---- queries --------------------------------------------------------------- */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * tc - limit an interface's sending rate (tbf), and redirect incoming packets
+ * tc - limit an interface's sending rate (tbf), and redirect or drop packets
  *
  * A qdisc can shape only egress traffic.  Ingress traffic is shaped by redirecting it to an ifb
  * device:
@@ -53,7 +53,11 @@ void tc_put_redirect(struct nl *nl, int index, bool has_clsact, int target);
 /* Redirect the ingress of @index, which has an ingress qdisc, to the ingress of @target. */
 void tc_put_ingress_redirect(struct nl *nl, int index, int target);
 
+/* Drop all that the interface sends and receives, by filters of a clsact qdisc.  Both are added unless they exist. */
+void tc_put_drop_all(struct nl *nl, int index);
+
 /* -EINVAL or -ENOENT: the interface has a different qdisc there, or none. */
+void tc_put_del_clsact(struct nl *nl, int index); /* with its filters */
 void tc_put_del_tbf(struct nl *nl, int index);
 void tc_put_del_ingress(struct nl *nl, int index); /* with its filters; not a clsact */
 /* Delete a redirect filter from a clsact qdisc.  @handle: from tc_get_redirect(). */

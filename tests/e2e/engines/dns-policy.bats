@@ -101,7 +101,7 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	heddle a check first
 }
 
-@test "Docker: a list stops forwarding on an internal network, and without DNS --internal needs a restart" {
+@test "Docker: a list stops forwarding on an internal network, and without DNS --internal needs a stop" {
 	dns_host
 	network sealed --subnet 10.7.1.0/24 --internal --allow-egress good.example.com
 	run_tracked app sealed
@@ -115,11 +115,21 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	network bare --subnet 10.7.2.0/24 --disable-dns
 	run_tracked job bare --stop-signal KILL
 	run ! heddle a network update --allow-egress none bare
-	[[ $(heddle a network update --internal bare) == *'Docker still forwards its DNS queries'* ]]
+	fails_with 'Docker would still forward the queries of container job' heddle a network update --internal bare
+	docker a stop job
+	heddle a network update --internal bare
 	if (($(docker_major a) >= 26)); then
-		docker a restart job
+		docker a start job
 		track job
 		[[ $(ask_everywhere job secret.example.com) != *NOERROR* ]]
+
+		on_host a tee /etc/cni/net.d/manual.conflist <<<'{"cniVersion": "1.0.0", "name": "manual", "plugins": [{"type": "bridge",
+			"bridge": "manual0", "isDefaultGateway": true, "firewall": {"egress": [{"to": "network"}]},
+			"ipam": {"type": "host-local", "subnet": "10.7.9.0/24", "gateway": "10.7.9.1"}}]}'
+		network_new a by-hand -o network=manual --subnet 10.7.9.0/24
+		run_tracked listed by-hand
+		routes_via listed 10.7.9.1
+		[[ $(ask_everywhere listed secret.example.com) != *NOERROR* ]]
 	fi
 	run ! has_left 'secret\|good'
 }
@@ -182,6 +192,14 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	wait_for eval '[[ $(lookup app secret.example.com A wait=5) == silence ]]'
 	run ! has_left secret
 	driver_start a
+
+	# dockerd's resolver forwards until Leave has returned.
+	endpoint=$(docker_ip a app agents EndpointID)
+	driver_call a NetworkDriver.Leave "{\"EndpointID\": \"$endpoint\"}"
+	[[ $(lookup app secret.example.com A wait=1) != NOERROR* ]]
+	run ! has_left secret
+	docker a network disconnect agents app
+	run ! is_guarded app
 }
 
 @test "Podman: the servers of network create --dns and of network update --dns-add, which heddle keeps" {

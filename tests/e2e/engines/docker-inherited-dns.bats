@@ -106,6 +106,10 @@ stays_inside() {
 	run_tracked app web
 	wait_for resolves app www.example.com 192.0.2.7
 
+	run_tracked vpn web --cap-add NET_ADMIN
+	stays_inside vpn
+	docker a rm --force vpn
+
 	allow dev=wg0,dns,192.0.2.99:443
 	stays_inside app
 	allow dev=wg0:443,internet

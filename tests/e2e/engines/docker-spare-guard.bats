@@ -4,7 +4,7 @@
 # Under an allow-list, a spare interface carries nothing even while it is up.  Docker 26 makes no call after the Join of a
 # connect, so the spare stays up for as long as the driver cannot reach dockerd's API.
 #
-# covers: drivers/docker/{spare-guard.c,sandbox.c,endpoint.c} cli/doctor/allow-lists.c tests/stored/docker-sandbox-3.json
+# covers: drivers/docker/{spare-guard.c,sandbox.c,endpoint.c,changed-lists.*} tests/stored/docker-sandbox-3.json
 
 # shellcheck disable=SC2154 # set by the library
 
@@ -27,19 +27,7 @@ setup() {
 teardown() { show_api || :; docker_teardown; hosts_teardown; }
 
 has_table() { at app nft list table inet "$1" >/dev/null 2>&1; }
-
-print_note() { heddle a doctor --json | jq -r '.[] | select(.finding | contains("spare interface")) | "\(.severity): \(.fix)"'; }
-has_note() { [[ $(print_note) == "note: $1"* ]]; }
-
-# assert_no_spare: after a restart, app has none, and its port answers
-assert_no_spare() {
-	docker a restart --time 0 app
-	track app
-	[[ -z $(print_note) && -z $(at app ip address show to 172.30.0.0/24) ]]
-	not has_table heddle-spare-guard
-	listen app 80
-	wait_for connects a "$(host_ip a)" 8080
-}
+has_guard_for() { [[ $(at "$1" nft list table inet heddle-spare-guard) == *" $2 "* ]]; }
 
 # reset_counters PLACE: they count UDP packets to port 7: `received` before the filter chains, and `accepted` behind them
 reset_counters() {
@@ -137,22 +125,22 @@ pin_spare() {
 	wait_for resolves app app 10.7.1.9
 }
 
-@test "doctor notes an allow-list beside a spare, and its command removes the spare" {
-	[[ -z $(print_note) ]]
-	docker a network connect listed app
-	wait_for has_note 'heddle network update -o ports=heddle -o list_exposed=false listed'
-	heddle a network update -o ports=heddle -o list_exposed=false listed
-	assert_no_spare
+@test "a running container gets the guard with its network's first list, and a new one after a prune" {
+	network_new a open --subnet 10.7.2.0/24
+	docker a network create front
+	run_tracked job front -p 80
+	docker a network connect open job
+	heddle a network update --allow-egress none open
+	wait_for has_guard_for job 172.30.0.0/24
 
-	cluster_found a
-	heddle a network create --scope swarm --subnet 10.20.0.0/24 --allow-egress internet shop
-	wait_for docker_has a shop
-	docker a network disconnect listed app
-	docker a network connect shop app
-	wait_for has_note 'Attach it through a Docker network'
-	docker a network disconnect shop app
-	read -ra words < <(sed -n 's/^# docker \(network create .* shop-direct\)$/\1/p' "$TOP_DIR/man/heddle-docker.8.scd")
-	docker a "${words[@]}"
-	docker a network connect shop-direct app
-	assert_no_spare
+	docker a network rm docker_gwbridge
+	wait_for docker_has a docker_gwbridge
+	wait_for has_guard_for job "$(subnet_of a docker_gwbridge | xargs)"
+	driver_end a
+	host_background a "$PLUGINS/heddle-docker"
+	wait_for socket_listens a /run/docker/plugins/heddle.sock
+	docker a network disconnect front job
+	reset_counters a
+	send_packet job "$(host_ip a)"
+	has_count a received 0
 }

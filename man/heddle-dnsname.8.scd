@@ -267,8 +267,7 @@ resolver answers.
 - Where BPF is not available, as with rootless engines, nftables rules redirect port 53 for IPv4. Flushing them breaks DNS until the next ADD
   or *heddle repair*.
 - Killing heddle-names closes its open TCP connections. A normal restart waits for those connections to finish.
-- A Docker container with *NET_ADMIN* can delete the table that blocks Docker's resolver. With Docker 27 and earlier, that table is added just
-  after the container has started.
+- A Docker container with *NET_ADMIN* can delete the table that blocks Docker's resolver.
 - While Docker's resolver is blocked, a Docker container's aliases resolve only once heddle has read them; see THE RESOLVER in *heddle-docker*(8).
 
 # KEYS

@@ -211,14 +211,15 @@ nftables tables in its own namespace. _inet heddle-spare-guard_ drops the packet
 _inet heddle-dns-guard_ blocks Docker's resolver, if the network has _dns-servers_ or an egress allow-list without *internet* and *dns*.
 
 At *docker network connect*, and at a start with Docker 28 and later, the driver adds the tables before dockerd adds the spare. If that fails, so does the connect or
-the start. If the kernel lacks a feature that the rules need, or if heddle's resolver cannot start, the driver logs that and continues. At a start with Docker 27 and earlier,
-the driver adds the tables as soon as it sees the namespace, and the container's program may already run by then.
+the start. If the kernel lacks a feature that the rules need, or if heddle's resolver cannot start, the driver logs that and continues.
+A running container gets the tables when its network gets an allow-list. If it needs docker_gwbridge for that, as after *docker network prune*, *heddle-docker --watch* creates it.
 
-With _ports=heddle_ a container has no spare. While a member runs 2.8.0, an overlay does not take that option. Then create a second Docker network for it, with the same subnet, on each host, and attach the containers to that:
+At a start with Docker 27 and earlier, the container's program may run before the driver can add the tables. Two measures stand in for them:
 
-```
-# docker network create -d heddle --ipam-driver heddle --ipam-opt network=shop --subnet 10.20.0.0/24 -o network=shop -o ports=heddle shop-direct
-```
+- tc filters drop all traffic of docker_gwbridge until the spare is blocked, also if the driver is killed or the ruleset is flushed. The container gets no spare instead
+  if Swarm is active, if anything but a spare uses that bridge, or if the bridge has another program's ingress qdisc.
+- If all of the container's networks need _inet heddle-dns-guard_, the driver hides their gateways from dockerd, whose resolver then forwards nothing from the host. The container
+  gets no spare, heddle sets its default route, and *--dns* has no effect until it restarts. With any Docker, the same applies to an egress allow-list without *internet* and *dns* on a network without DNS.
 
 heddle finds a spare by the name of docker_gwbridge's device. If the device has another name, or if it is missing and heddle cannot create it, as at boot after
 *docker network prune*, a container on a network with an enforced allow-list gets no spare. heddle then allocates its ports as with _ports=heddle_: they work, but
@@ -226,8 +227,8 @@ heddle finds a spare by the name of docker_gwbridge's device. If the device has 
 If the container is also on an open network, the network with the allow-list gets the default route. Give its ports fixed numbers on the host: one whose number
 Docker chooses is lost if the open network joins first.
 
-With Docker 28 and later, a prune does not change the ports of a container that is also on one of Docker's own bridges, provided that _/run/docker.sock_
-exists. With an earlier Docker, such a container can conflict with its own port at the next boot, and stay down. Start it with *docker start*.
+A prune does not change the ports of a container that is also on one of Docker's own bridges, provided that _/run/docker.sock_
+exists.
 
 If a hand-written conflist names no _gateway_ for its subnet, dockerd would route the container through docker_gwbridge. heddle prevents that under an egress
 allow-list, and for a container with published ports under either list. heddle then sets the conflist's default route, if there is one. That has two limits:
@@ -235,7 +236,7 @@ allow-list, and for a container with published ports under either list. heddle t
 - With Docker 26 and later, Docker's resolver forwards no queries to a name server on the host's loopback address.
 - The container gets no default route if dockerd allocates its published ports, as it does without _ports=heddle_.
 
-To remove these limits, add the _gateway_ and restart the container. *Unless the conflist has DNS, queries can then pass an egress list*; see below.
+To remove these limits, add the _gateway_ and restart the container.
 
 A container that already has a spare on a device with another name cannot be restricted while it runs. *heddle network update* refuses the network's first allow-list and *--internal*,
 and names the container to stop. If the update comes from another node of the cluster, it succeeds, and *the container stays open until you restart it*.
@@ -245,15 +246,10 @@ These ways remain open:
 
 - Raw frames, multicast and IPv6 link-local packets pass _inet heddle-spare-guard_, and a container with *NET_ADMIN* can delete that table. Both gaps close when the driver
   sets the host's end of the spare down. It does so just after dockerd has added the spare or, with Docker 26 and earlier, after *docker network connect* completes.
-- *heddle network update* gives a running container no _inet heddle-spare-guard_. Until you restart the container, a connect or disconnect can leave it open for a moment: through
-  a new spare, or through the default route of an open network whose _gw-priority_ is not known yet.
-- After *docker network prune* has removed docker_gwbridge, _inet heddle-spare-guard_ of a running container may have the wrong subnet. When the container leaves the last of
-  Docker's own bridges, its new spare is then open until *heddle-docker --watch* has handled that event.
-- If a hand-written conflist has a _gateway_ but no DNS, there is no _inet heddle-dns-guard_. Docker's resolver then forwards any query to a name server on the
-  host's loopback address. Docker before 26 can do so without a _gateway_ too.
+- While docker_gwbridge is closed, only Docker's rule for its _enable_icc=false_ separates the spares of two containers that start at the same time.
+- Docker before 26 forwards queries to a name server on the host's loopback address until _inet heddle-dns-guard_ exists, and always on a network without DNS.
 - When a container leaves an open network of Docker's own drivers, its DNS queries can leave until *heddle-docker --watch* has handled that event.
-- A query that the container sends while *docker network disconnect* removes it from a network with an allow-list can reach the host's name servers.
-- On a network with _dns-servers_ and no allow-list, the first queries after a connect, or after a start with Docker 27 and earlier, can reach the host's name servers.
+- On a network with _dns-servers_ and no allow-list, the first queries of a container with a spare can reach the host's name servers, at a start with Docker 27 and earlier.
 
 # THE RESOLVER
 
@@ -294,7 +290,7 @@ those queries. Under *internet* or *dns*, the resolver sends a query for an outs
 - Neither the container nor dockerd has *--dns*.
 - The container's main routing table leads to those servers through the gateway of a network whose allow-list refuses UDP port 53 of each of them.
 - None of the container's allow-lists has a *dev=* entry. Lists that are only audited, and those of networks with *--disable-dns*, do not count.
-- The container has no tunnel interface. While its VPN client has not created one, or has deleted it, queries therefore leave from the host.
+- The container has neither *NET_ADMIN* nor a tunnel interface.
 - The kernel is Linux 5.13 or later. *heddle doctor* and *heddle why* do not test this condition.
 
 Such a query waits up to four seconds while a new neighbour's names are unread. If the container is also on another driver's network, names without a dot stay with
@@ -397,7 +393,7 @@ _/etc/docker/daemon.json_
 _/run/docker.pid_, _/run/snap.docker/docker.pid_
 	dockerd's PID. If dockerd has a mount namespace of its own, as Docker's snap does, heddle opens containers' namespaces and dockerd's
 	files within that process's root. The file must belong to root. Without it, heddle cannot enter such containers: they have no names,
-	those with published ports bypass egress allow-lists, and *heddle doctor* fails.
+	those under an allow-list that limits names have no default route, and *heddle doctor* fails.
 
 _/var/lib/docker_
 	dockerd's data root, or the one that its command line or config file names. With _userns-remap_ it is the subdirectory _UID.GID_ whose
@@ -416,6 +412,9 @@ _/run/cni/heddle-dockerd.lock_
 
 _/run/heddle/adopted_
 	Cached CNI results of containers that netd once attached for Docker. They are OLD CONTAINERS in *heddle-repair*(8).
+
+_/run/heddle/docker-gwbridge_
+	The endpoints for whose start docker_gwbridge is closed.
 
 _/run/heddle/docker-sandboxes_
 	The endpoints, default routes, ports and resolver of each running container. For name resolution, also the networks and names of every running Docker

@@ -16,7 +16,7 @@ HOST=10.99.0.1
 BINDING=com.docker.network.bridge.host_binding_ipv4
 
 serve() { run_tracked "$@" --stop-signal KILL && listen "$1" 80; }
-is_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $HOST "$1") == nothing ]]; }
+is_only_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $HOST "$1") == nothing ]]; }
 
 @test "a default address that is set after docker_gwbridge exists keeps ports local, unless they have their own" {
 	docker_host a
@@ -29,19 +29,19 @@ is_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $HOST 
 	dockerd_start a --config-file /run/daemon.json
 
 	serve plain plain -p 8001:80
-	is_local 8001
+	is_only_local 8001
 	[[ $(docker a port plain 80) == *:8001* ]]
 	serve direct direct -p 8002:80
-	is_local 8002
+	is_only_local 8002
 	serve mixed plain -p 8003:80 -p 0.0.0.0:8004:80
-	is_local 8003
+	is_only_local 8003
 	wait_for connects b $HOST 8004
 	serve open open -p 8005:80
 	wait_for connects b $HOST 8005
 
 	docker_refused a 'as in -p 127.0.0.1:8007:80' run --rm --network plain -p '[::1]:8006:80' -p 8007:80 bb true
 	serve proxied plain -p '[::1]:8006:80' -p 127.0.0.1:8007:80
-	is_local 8007
+	is_only_local 8007
 }
 
 @test "the flag counts too, and a docker_gwbridge with an earlier default does not" {
@@ -54,5 +54,5 @@ is_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $HOST 
 	dockerd_start a --default-network-opt "bridge=$BINDING=127.0.0.1" --default-network-opt bridge=com.docker.network.driver.mtu=1400
 
 	serve plain plain -p 8003:80
-	is_local 8003
+	is_only_local 8003
 }

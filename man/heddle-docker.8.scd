@@ -130,6 +130,9 @@ Docker displays ports only for its built-in bridge driver. So with _ports=docker
 on docker_gwbridge, where dockerd reserves the ports. heddle sets both ends of this spare down, and DNATs the same ports to the container's
 address on the heddle network. The spare cannot be deleted, because *docker stats* and live restore need it. With a spare, the default route
 has metric 1, because *docker network connect* to one of Docker's own bridges fails if a route with metric 0 exists.
+A container with NET_ADMIN gets metric 0 all the same, so that a VPN client's *ip route replace default* leaves no route behind. It keeps metric 1
+if it starts with another driver's network that is not internal. NET_ADMIN counts only in the container that owns the network namespace.
+With metric 1, *traffic leaves unencrypted when the VPN's interface disappears*; _ports=heddle_ avoids that.
 
 If docker_gwbridge does not exist, heddle creates it with a free subnet from its own pools, so Docker's 172.18.0.0/16 stays available. An
 existing one is not changed. The subnet comes from dockerd's pools if you have set _default-address-pools_, or if the network is missing at boot. Docker 28

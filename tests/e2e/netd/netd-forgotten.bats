@@ -202,3 +202,17 @@ type_recipe() {
 	wait_for has_only_replacement b
 	will_reach new three "$(container_address a one 4)"
 }
+
+@test "in a cluster with a tunnel, a forgotten founder says that it is locked out, and is no split brain" {
+	host_start a
+	host_start b
+	netd_run a init --tunnel
+	netd_start a
+	cluster_join b a
+	settle a b
+	forget_while_off b a
+	host_on a
+	wait_for is_locked_out a
+	wait_for sees a b dead
+	not log_has b "split brain"
+}

@@ -14,6 +14,7 @@
 
 #include "cli/services/host-engine.h"
 #include "host/base/paths.h"
+#include "host/health/saved-commands.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
@@ -199,6 +200,7 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 	/* That file belonged to an earlier service with this name. */
 	if (r == 0 && old_path && strcmp(old_path, set->path) != 0)
 		(void)unlink(old_path);
+	(void)saved_commands_report(set->host_conf);
 
 	return r;
 }
@@ -254,10 +256,13 @@ int replica_set_store_progress(struct replica_set *set, const char *key, json_t 
 int replica_set_store_name(struct replica_set *set, const char *name, struct err *e)
 {
 	json_t *names = json_object_get(set->stored_json, "names");
+	int r;
 
 	if (replica_parse_number(set->service.name, name) > 0 || replica_list_has(names, name))
 		return 0;
 	(void)json_array_append_new(names, json_string(name));
+	r = write_file(set, e);
+	(void)saved_commands_report(set->host_conf);
 
-	return write_file(set, e);
+	return r;
 }

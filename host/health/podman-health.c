@@ -3,7 +3,8 @@
  * podman-health - the process that reports Podman's health checks to netd; see engine-health.h
  *
  * Podman has no daemon, so this runs `podman inspect`.  That waits for a container that is being
- * started, which is why the watcher does not do it itself.
+ * started, which is why the watcher does not do it itself.  The process also repeats the report of
+ * the saved commands, which netd may have missed.
  */
 #include <limits.h>
 #include <poll.h>
@@ -17,14 +18,17 @@
 #include "host/base/progress-and-warnings.h"
 #include "host/engines/engine.h"
 #include "host/health/engine-health.h"
+#include "host/health/saved-commands.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/file-watch.h"
 #include "lib/base/memory.h"
 #include "lib/base/tied-child.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/engine-container.h"
 
-#define INSPECT_TIMEOUT_S 10 /* netd expects a report every 15 s */
+#define INSPECT_TIMEOUT_S 10	/* netd expects a report every 15 s */
+#define COMMANDS_MS	  30000 /* between two reports of the saved commands */
 
 /* A health_reporter.inspect. */
 static struct engine_container_list *inspect_with_podman(const json_t *ids, const void *)
@@ -44,12 +48,15 @@ static _Noreturn void run_reporter(const struct host_conf *host_conf)
 					    .inspect = inspect_with_podman,
 					    .gets_other_engines_ids = true };
 	AUTO_FREE char *results = xasprintf("%s/" CNI_RESULTS_SUBDIR, host_conf->cache_dir);
+	int64_t commands_due_ms = 0;
 	struct file_watch files;
 
 	(void)file_watch_open(&files, NULL);
 	for (;;) {
 		struct pollfd wait = { .fd = files.epoll_fd, .events = POLLIN };
 
+		if (clock_ms() >= commands_due_ms && saved_commands_report(host_conf))
+			commands_due_ms = clock_ms() + COMMANDS_MS;
 		(void)file_watch_add(&files, results, IN_CLOSE_WRITE | IN_MOVED_TO);
 		(void)poll(&wait, 1, health_reporter_run(&reporter, NULL));
 		(void)file_watch_drain(&files);

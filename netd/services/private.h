@@ -5,6 +5,7 @@
  *	services.c	cluster events, metrics, and the DNS names of services
  *	methods.c	service.* on the control socket
  *	port-conflict.c	service ports that a container or process uses on a node
+ *	saved-commands.c	which nodes have a command that starts a service's tasks
  *	definitions.c	the services, from their definitions: names, ports and changes
  *	backend-tasks.c		each service's containers; programs the load balancer
  *	former-tasks.c	connections to containers that are no tasks any more
@@ -248,6 +249,13 @@ void health_sync_service_checks(const struct service *s);
 void health_reset_service_tasks(const struct service *s);
 /* Stop checking a task. */
 void health_stop_task_checks(struct task *t);
+
+/* ---- saved-commands.c ------------------------------------------------------ */
+
+/* The method service.commands.  @ctx: struct services */
+void saved_commands_handle_report(void *ctx, struct control_call *call, const struct jnode *params);
+/* Return: a new array of the nodes with a task or a command, as "hosts" of service.inspect. */
+json_t *saved_commands_list_hosts(const struct service *s);
 
 /* ---- methods.c, port-conflict.c --------------------------------------------- */
 

@@ -263,11 +263,13 @@ traced() {
 	container_new b old
 	pod ADD b old >/dev/null
 	agent_stop b
+	on_host b nft 'table inet away { chain input { type filter hook input priority -400; iifname eth0 drop; }; }'
 	api DELETE nodes/b >/dev/null
 	# As the agent does half a minute later.
 	wait_for sees a b dead
 	netd_ask a node.forget "{\"node\": \"$old\", \"lost\": true}"
 
+	on_host b nft delete table inet away
 	api_node b
 	agent_start b
 	wait_for condition_is b 'False: this node must join again*delete its pods*'

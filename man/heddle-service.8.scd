@@ -71,9 +71,8 @@ status is 1, but the service exists: remove it and create it again, or start its
 	*published=*_8080_*,target=*_80_*,protocol=*_tcp_*,mode=*_ingress_. With *mode=host* the port is published only on hosts that run a
 	task. Repeatable, up to 64 ports.
 
-	On an encrypted network, the port's traffic between two hosts is unencrypted until netd's test packets have passed through WireGuard
-	between them. From then on, that traffic is never sent unencrypted. The command waits up to 7 seconds for these tests, and warns of each
-	host to which the traffic is still unencrypted.
+	On an encrypted network, the port's traffic between two hosts takes WireGuard, or is dropped. The command tests that for up to 7 seconds,
+	and warns of each host with which it fails. So does *heddle cluster join*.
 
 	_127.0.0.1:8080:80_ publishes the port at one address only, and _10.0.0.0/24:8080:80_ at each host's own addresses in that CIDR.
 	Write IPv6 in brackets; the long form has *host_ip=*. This selects the hosts' addresses, not the clients. A port number still belongs

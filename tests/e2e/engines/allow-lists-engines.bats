@@ -184,6 +184,10 @@ has_spare_guard() { at "$1" nft list table inet heddle-spare-guard >/dev/null 2>
 		run_on a app$i front --restart always --stop-timeout 0 -p 808$i:80
 		docker a network connect web app$i
 	done
+	# The watcher would create docker_gwbridge again.
+	driver_end a
+	host_background a "$PLUGINS/heddle-docker"
+	wait_for socket_listens a /run/docker/plugins/heddle.sock
 	docker a network prune --force
 	not docker_has a docker_gwbridge
 	heddle a network update --allow-egress none web
@@ -191,22 +195,16 @@ has_spare_guard() { at "$1" nft list table inet heddle-spare-guard >/dev/null 2>
 
 	dockerd_stop a
 	dockerd_start a
-	# An earlier Docker may leave them down, as the manual says.
-	(($(docker_major a) >= 28)) || docker a start app{0..2}
 	listen b 80
 	for i in 0 1 2; do
 		track app$i
 		listen app$i 80
 		wait_for connects b "$(host_ip a)" 808$i
 	done
-	(($(docker_major a) >= 28)) || return 0
 	for i in 0 1 2; do wait_for has_spare_guard app$i; done
 
 	# The spare that replaces Docker's bridge is blocked, also while no watcher sets it down.
 	wait_for connects app0 "$(host_ip b)" 80
-	driver_end a
-	host_background a "$PLUGINS/heddle-docker"
-	wait_for socket_listens a /run/docker/plugins/heddle.sock
 	docker a network disconnect front app0
 	not connects app0 "$(host_ip b)" 80
 }

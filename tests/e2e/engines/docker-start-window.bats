@@ -4,7 +4,7 @@
 # An allow-list holds from a container's first instruction, although Docker 26 creates the namespace only after Join.  The
 # runtime `gated` waits between the two, so a driver that ends there is infinitely late.
 #
-# covers: drivers/docker/{gwbridge-closure.*,hidden-gateway.*,endpoint.c} lib/kernel/tc.* tests/stored/docker-sandbox-4.json
+# covers: drivers/docker/{gwbridge-closure.*,hidden-gateway.*,endpoint.c} lib/kernel/tc.*
 
 # shellcheck disable=SC2154,SC2016 # set by the library; scripts for other shells
 

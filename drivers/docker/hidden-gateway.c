@@ -28,8 +28,7 @@ static enum gateway_hiding get_need(const struct network *net)
 		return has_servers && dockerd_process_exists() ? HIDE_WITHOUT_SPARE : HIDE_NEVER;
 	(void)allow_list_from_json(egress.rules, ALLOW_EGRESS, &list, NULL);
 
-	if (has_servers || !allow_list_resolves_all(&list) ||
-	    allow_list_has_only_devices(&list))
+	if (has_servers || !allow_list_resolves_all(&list) || allow_list_has_only_devices(&list))
 		return HIDE_ALWAYS;
 	return HIDE_NEVER;
 }

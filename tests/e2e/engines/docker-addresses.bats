@@ -189,6 +189,7 @@ untrace_driver() { kill "$TRACER" && { wait "$TRACER" || :; }; }
 		add_old_flow 10.48.0.$id
 		driver_call a NetworkDriver.CreateEndpoint \
 			"{\"NetworkID\": \"n1\", \"EndpointID\": \"e$id\", \"Interface\": {\"Address\": \"10.48.0.$id/24\"}}" | jq_true .Interface
+		wait_for on_host a flock -n /run/heddle/docker/e$id.flush true # the background flush has failed
 	done
 	untrace_driver
 

@@ -131,7 +131,8 @@ An MTU is refused if:
 - another network shares the bridge
 - it exceeds what this host's link leaves for an overlay
 
-*--internal* is refused while a container uses docker_gwbridge, which gives it outbound connectivity.
+*--internal* is refused while a container uses docker_gwbridge, which gives it outbound connectivity. On a network without DNS, it is refused while
+any container of Docker runs, because Docker would go on forwarding its queries.
 
 *--internal=false* is refused if Docker created the network as internal, or if Docker lists it as internal and a container, running or stopped,
 refers to that entry.

@@ -328,7 +328,7 @@ void cluster_erase_membership(struct cluster *c)
 
 	if (r < 0) {
 		(void)err_wrap_with_advice(
-			&e, r, "this node has left, but a restart would make it a member again",
+			&e, r, "this node has left, but its store still has its membership",
 			store_is_damaged(c->daemon->store)
 				? "stop netd, and delete its damaged store"
 				: "free some disk space, and netd removes its records of "

@@ -175,21 +175,18 @@ The filter does not protect you in these cases:
 
 With *-o ip-masq=false*, packets leave an overlay with the container's own source address.
 Machines outside the cluster then need a route to the overlay's subnet through one of the hosts, called the _routing host_
-here. *A machine that uses this route reaches all TCP and UDP ports of the containers on the other hosts*, whether they are published or not.
-You can restrict that access in two ways:
+here. A machine that uses this route opens no TCP connection to an unpublished port, unless it is on the network's ingress allow-list, a rule in
+the routing host's chain *admin* accepts it, or that host lists the network in *unguarded*.
 
-- *-o block-unpublished-tcp=true* closes the unpublished TCP ports. Limit: it drops only TCP SYNs without ACK, so open connections, UDP, ICMP and
-  SCTP still pass. A reply may enter by a host that has not seen the request, and that host cannot tell it from a new connection.
-- An ingress allow-list keeps out the clients that it does not name. Limit: if a container on host A connects to an outside machine, that
-  machine must route its replies directly to A. Replies that come through another routing host are dropped. An egress allow-list has the
-  same limit.
+*UDP, ICMP and SCTP reach all ports of the containers on the other hosts.* A reply may enter by a host that has not seen the request, and that
+host cannot tell it from a new connection. The same holds if the routing host's netd.conf has *masquerade = false*.
 
-Unpublished ports can be open in the same way even if you have not set *-o ip-masq=false*. That happens if the routing host's netd.conf has *masquerade = false*,
-or lists the network in *unguarded*. *block-unpublished-tcp* works in these cases too.
+An ingress allow-list keeps out the clients that it does not name. Limit: if a container on host A connects to an outside machine, that
+machine must route its replies directly to A. Replies that come through another routing host are dropped. An egress allow-list has the
+same limit.
 
 Docker sets the policy of the *FORWARD* chain to *DROP*. A routing host with that policy drops UDP packets for containers on other hosts, including
-the replies to the containers' own requests. Such a host drops TCP replies too, unless the network has *block-unpublished-tcp*. Besides closing ports, that option lets
-these replies through. To let the UDP replies through, choose
+the replies to the containers' own requests. To let those replies through, choose
 a routing host without that policy. Or add a rule on the routing host for each UDP server that the containers need:
 
 ```
@@ -202,12 +199,16 @@ heddle does not override that policy itself, because that would open all UDP por
 
 Running containers keep their connections, because the kernel forwards their traffic without netd.
 
-*If the nftables ruleset is flushed while netd is not running, this host's overlays are open until netd starts.* Only netd restores their
+*If the nftables ruleset is flushed while netd is not running, this host's unencrypted overlays are open until netd starts.* Only netd restores their
 rules; *heddle repair* and the watcher fail for their containers. Meanwhile:
 
-- Any machine that reaches this host's VXLAN port can send packets into an overlay, even into an encrypted one.
+- Any machine that reaches this host's VXLAN port can send packets into an unencrypted overlay.
 - A machine that routes an overlay's subnet through this host can send packets to unpublished ports on the other hosts.
 - The containers' outbound traffic is not masqueraded, and those with an allow-list stay cut off.
+- An encrypted overlay's containers receive nothing from other hosts, and reach only their neighbours on this host.
+
+An encrypted overlay is closed by two tc filters. The one on its VXLAN device drops frames without a packet mark, so the host's input rules
+must not clear the mark of packets from *heddle-wg\**. Rules that mark all incoming packets defeat it.
 
 *systemctl restart nftables* flushes the ruleset, so start netd before you run it.
 

@@ -7,11 +7,8 @@ int doctor_check_unmasqueraded_overlays(struct doctor *d, struct err *)
 {
 	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
-		const enum overlay_exposure exposure = overlay_get_exposure(net);
 
-		if (exposure == OVERLAY_ALL_OPEN)
-			doctor_report(d, CAUSE_OVERLAY_ALL_OPEN, net->name);
-		else if (exposure == OVERLAY_UDP_OPEN)
+		if (overlay_has_open_udp(net))
 			doctor_report(d, CAUSE_OVERLAY_UDP_OPEN, net->name);
 	}
 

@@ -16,6 +16,7 @@
 #include "host/attachments/sandbox-endpoints.h"
 #include "lib/firewall/forward/masquerade.h"
 #include "lib/firewall/elements/surplus-nft-elements.h"
+#include "lib/firewall/ruleset/stray-sources.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
@@ -27,11 +28,11 @@ struct attachment {
 	struct ip_addr address[2]; /* IPv4, IPv6 */
 	/* their SNAT addresses; unset: that of the outgoing interface */
 	struct ip_addr snat_source[2];
-	bool is_masqueraded[2]; /* false unless @is_unrestricted */
+	bool is_masqueraded[2]; /* false unless @is_attached */
 	uint8_t mac[6];
 	char bridge[IFNAMSIZ]; /* "": it has none */
-	/* still attached, to a network that has no list and is not internal */
-	bool is_unrestricted;
+	bool is_attached;
+	bool is_unrestricted; /* attached, to a network that has no list and is not internal */
 };
 
 struct sync {
@@ -79,16 +80,15 @@ static int read_attachment(const struct sync *s, const struct docker_endpoint *e
 	owner_init_attachment_tags(&ret->owner, endpoint->network, endpoint->id,
 				   endpoint->ifname_at_add);
 	firewall = conflist_get_firewall(net->conflist);
-	if (firewall.is_internal || firewall.egress.drops_unlisted ||
-	    firewall.ingress.drops_unlisted)
-		return 0;
 	owned_elements_append(&admitted,
 			      ip->family == AF_INET ? &ruleset_forwarded_ips4
 						    : &ruleset_forwarded_ips6,
 			      ip, ret->bridge);
 	r = owned_elements_match(s->nft, &admitted, element_filter_by_owner(&ret->owner), e);
-	ret->is_unrestricted = r > 0;
-	for (size_t i = 0; ret->is_unrestricted && r >= 0 && i < ARRAY_SIZE(ret->address); i++) {
+	ret->is_attached = r > 0;
+	ret->is_unrestricted = ret->is_attached && !firewall.is_internal &&
+			       !firewall.egress.drops_unlisted && !firewall.ingress.drops_unlisted;
+	for (size_t i = 0; ret->is_attached && r >= 0 && i < ARRAY_SIZE(ret->address); i++) {
 		if (!ip_is_set(&ret->address[i]))
 			continue;
 		r = find_masquerade(s->nft, &ret->address[i], ret->bridge, &ret->snat_source[i], e);
@@ -105,6 +105,7 @@ static int read_attachment(const struct sync *s, const struct docker_endpoint *e
 static void list_elements(const struct attachment *from, const struct attachment *via,
 			  struct owned_elements *wanted, struct owned_elements *possible)
 {
+	const bool may_leave = from->is_unrestricted && via->is_unrestricted;
 	const size_t first = wanted->count;
 
 	for (size_t i = 0; i < ARRAY_SIZE(from->address); i++) {
@@ -113,8 +114,9 @@ static void list_elements(const struct attachment *from, const struct attachment
 				  .addrs = &host,
 				  .n_addrs = 1,
 				  .has_mac = true,
-				  .covers_floating_ips = from->is_masqueraded[i] &&
-							 via->is_unrestricted };
+				  .covers_floating_ips = from->is_masqueraded[i] && may_leave };
+		const struct nft_set *strays = i ? &ruleset_strays6 : &ruleset_strays4;
+		struct nft_value key;
 
 		if (!ip_is_set(&host.addr))
 			continue;
@@ -122,6 +124,10 @@ static void list_elements(const struct attachment *from, const struct attachment
 		m.snat_source[i] = from->snat_source[i];
 		masq_list_floating_elements(wanted, &m, false);
 		masq_list_floating_elements(possible, &m, true);
+		key = possible->list[possible->count - 1].key;
+		owned_elements_append_value(possible, strays, &key, NULL);
+		if (from->is_masqueraded[i] && via->is_attached && !may_leave)
+			owned_elements_append_value(wanted, strays, &key, NULL);
 	}
 	for (size_t i = first; i < wanted->count; i++)
 		wanted->list[i].owner = &from->owner;
@@ -280,7 +286,8 @@ int cross_network_sources_remove(const struct docker_endpoint *endpoint, const c
 				 struct err *e)
 {
 	static const struct nft_set *const sets[] = { RULESET_BOTH_FAMILIES(floating),
-						      RULESET_BOTH_FAMILIES(floating_snat), NULL };
+						      RULESET_BOTH_FAMILIES(floating_snat),
+						      RULESET_BOTH_FAMILIES(strays), NULL };
 	const struct element_filter any = element_filter_any_attachment();
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
 	AUTO(owned_elements_clear) struct owned_elements found = { 0 };

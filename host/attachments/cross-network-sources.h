@@ -9,7 +9,8 @@
  * Its owner is the attachment with the address.
  *
  * A pair has it only while heddle masquerades the address, and neither network enforces a list or is
- * internal.  Anti-spoofing on the other bridge drops such a packet regardless.
+ * internal.  Otherwise a masqueraded address has that key in the set `strays4` or `strays6`, so that it does not
+ * leave the host untranslated.  Anti-spoofing on the other bridge drops such a packet regardless.
  */
 #ifndef ATTACHMENTS_CROSS_NETWORK_SOURCES_H
 #define ATTACHMENTS_CROSS_NETWORK_SOURCES_H

@@ -8,12 +8,12 @@
 #ifndef NETWORKS_OVERLAY_EXPOSURE_H
 #define NETWORKS_OVERLAY_EXPOSURE_H
 
+#include <stdbool.h>
+
 struct network;
 
-enum overlay_exposure { OVERLAY_CLOSED, OVERLAY_UDP_OPEN, OVERLAY_ALL_OPEN };
-
-/* By the network's own settings, not those of a node.  OVERLAY_CLOSED for other drivers. */
-enum overlay_exposure overlay_get_exposure(const struct network *net);
+/* By the network's own settings, not those of a node.  False for other drivers. */
+bool overlay_has_open_udp(const struct network *net);
 
 /* Warn of what is open on @net, unless the same was open on @before, which may be NULL. */
 void overlay_warn_of_exposure(const struct network *net, const struct network *before);

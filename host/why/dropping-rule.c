@@ -123,6 +123,9 @@ static bool blame_heddle_rule(struct why *w, const char *verb, const char *traff
 	if (d->family == NFPROTO_BRIDGE && strcmp(d->chain, "pinned") == 0 &&
 	    !repair_would_change_path(w, FIX_REPAIR))
 		return why_blame(w, CAUSE_ANTI_SPOOFING, traffic);
+	if (strcmp(d->chain, "untranslated") == 0)
+		return why_blame(w, CAUSE_SOURCE_OF_OTHER_NETWORK,
+				 cause_arg_ip(&w->probe_packet.src));
 	if (diagnose_diverted_source(w) || diagnose_closed_routed_subnet(w) ||
 	    diagnose_allow_list_rule(w) || diagnose_host_access_filter(w) ||
 	    (!w->server.is_container &&

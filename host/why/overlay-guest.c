@@ -6,6 +6,7 @@
 #include <net/if.h>
 #include <string.h>
 
+#include "host/networks/overlay-exposure.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/external-client.h"
@@ -15,8 +16,8 @@
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/network/network.h"
 
-/* The command that lets @iifname reach the probe's port in @subnet.  Return: owned by the caller. */
-static char *suggest_admin_rule(const struct packet *p, const char *iifname,
+/* The command that lets @iifname, or only @client, reach the probe's port in @subnet.  The caller frees it. */
+static char *suggest_admin_rule(const struct packet *p, const char *iifname, const char *client,
 				const struct ip_net *subnet)
 {
 	/* The rule is appended, so that the administrator's other rules still decide first. */
@@ -29,6 +30,7 @@ static char *suggest_admin_rule(const struct packet *p, const char *iifname,
 							     .inserts_before_drop = true,
 							     .family = subnet->addr.family,
 							     .iifname = iifname,
+							     .saddr = client,
 							     .daddr = ip_net_str(subnet, daddr),
 							     .proto = p->proto,
 							     .dport = p->dport });
@@ -46,6 +48,7 @@ bool diagnose_guest_of_overlay(struct why *w)
 	const struct packet *p = &w->probe_packet;
 	const struct network *net = find_network_by_ip(w, &p->dst);
 	const struct network_subnet *subnet = net ? network_find_subnet(net, &p->dst) : NULL;
+	const bool is_outside = is_probe_from_outside(w);
 	AUTO_FREE char *rule = NULL;
 	char iifname[IFNAMSIZ];
 
@@ -53,9 +56,11 @@ bool diagnose_guest_of_overlay(struct why *w)
 	    strcmp(p->drop.chain, RULESET_GUESTS_CHAIN) != 0 || p->drop.is_reply || !subnet ||
 	    !if_indextoname(p->drop.in_ifindex, iifname))
 		return false;
-	if (is_probe_from_outside(w))
+	/* A masqueraded overlay's container cannot answer a machine that routes to it through this host. */
+	if (is_outside && (w->outside_client.is_client_ip_guessed || !overlay_has_open_udp(net)))
 		return why_blame(w, CAUSE_OVERLAY_FROM_OUTSIDE, net->name);
-	rule = suggest_admin_rule(p, iifname, &subnet->subnet);
+	rule = suggest_admin_rule(p, iifname, is_outside ? cause_arg_ip(&p->src) : NULL,
+				  &subnet->subnet);
 
 	return why_blame(w, CAUSE_GUEST_OF_OVERLAY, net->name, iifname, rule);
 }

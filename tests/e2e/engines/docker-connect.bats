@@ -107,6 +107,26 @@ has_no_owned_floating_element() { [[ $(on_host a nft list set inet heddle floati
 	[[ $(count_elements) == 0 ]]
 }
 
+@test "the address of a restricted network does not leave untranslated, unless another tool masquerades it" {
+	on_host a sh -ec 'iptables -P FORWARD ACCEPT; ip6tables -P FORWARD ACCEPT; sysctl -qw net.ipv4.conf.all.rp_filter=0'
+	on_host b ip route add 10.61.0.0/24 via "$(host_ip a)"
+	on_host b ip route add fd00:61::/64 via "$(host_ip6 a)"
+	on_host b nft "table inet seen { chain input { type filter hook input priority 0; ip saddr $MAIN counter; ip6 saddr $MAIN6 counter; }; }"
+	heddle a network update --allow-egress 203.0.113.9 main
+	is_dropped $MAIN
+	is_dropped $MAIN6
+	[[ $(on_host b nft list table inet seen | grep -c 'packets 0 ') == 2 ]]
+	at proxy ip route add "$(host_ip b)" via 10.62.0.1 src $MAIN
+	run heddle a why --json proxy "$(host_ip b):80"
+	[[ $(jq -r .causeId <<<"$output") == SOURCE_OF_OTHER_NETWORK ]] || fail "$output"
+
+	# Where firewalld masquerades.
+	on_host a nft 'table inet mine { chain out { type nat hook postrouting priority 110; oifname eth0 masquerade; }; }'
+	is_masqueraded
+	docker a network disconnect main proxy
+	[[ $(on_host a nft list set inet heddle strays4) != *elements* ]]
+}
+
 @test "the address gets the source that its own network gives it" {
 	on_host a ip address add 10.99.0.12/24 dev eth0
 	heddle a network update -o com.docker.network.host_ipv4=10.99.0.12 main

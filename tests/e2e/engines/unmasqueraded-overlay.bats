@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# unmasqueraded-overlay - what a LAN reaches on an overlay with ip-masq=false, and the option block-unpublished-tcp
+# unmasqueraded-overlay - what a LAN reaches on an overlay with ip-masq=false
 # covers: host/networks/overlay-exposure.* cli/doctor/unmasqueraded-overlays.c netd/plane/{bridge-isolation,container-ports}.c
 #
 #	lan ---- a, which routes to the overlay ---- b, with Docker and the container "db"
@@ -31,14 +31,14 @@ syn_arrives() {
 	[[ $(at db nft list table inet seen) != *'packets 0 '* ]]
 }
 
-@test "block-unpublished-tcp closes the TCP ports of other nodes' containers, and replies still enter by any node" {
+@test "the TCP ports of other nodes' containers are closed but to listed and accepted clients, and replies enter by any node" {
 	local address fix
 	need_dockerd
 	cluster_start a b
 	host_start lan
 	docker_host b
 	run -0 heddle a network create --scope swarm --ipv6 --subnet 10.20.0.0/24 --subnet fd00:20::/64 -o ip-masq=false web
-	[[ $output == *'reaches all TCP and UDP ports'*'-o block-unpublished-tcp=true web'* ]]
+	[[ $output == *'reaches all UDP ports'* ]]
 	wait_for docker_has b web
 	container_attach a near --network web
 	track_namespace near a near
@@ -48,11 +48,8 @@ syn_arrives() {
 	listen lan 443
 	on_host lan ip route add 10.20.0.0/24 via "$(host_ip a)"
 	on_host lan ip route add fd00:20::/64 via "$(host_ip6 a)"
-	for address in $DB $DB6; do wait_for syn_arrives "$address"; done
+	for address in $DB $DB6; do wait_for connects a "$address" 5432; done
 
-	read -ra fix < <(exposure_notes | jq -r '.[0].fix')
-	run -0 heddle a "${fix[@]:1}"
-	[[ $output == *'reaches all UDP ports'* ]]
 	[[ $(exposure_notes) == *'reaches all UDP ports'* ]]
 	for address in $DB $DB6; do
 		[[ $(connect lan "$address" 5432 udp) != nothing ]]
@@ -74,10 +71,19 @@ syn_arrives() {
 	[[ $(connect near "$(host_ip lan)" 443 udp) != nothing ]]
 	on_host lan ip route replace 10.20.0.0/24 via "$(host_ip a)"
 
+	update_unwatched a --allow-ingress "$(host_ip lan)" web
+	wait_for syn_arrives $DB
+	not syn_arrives $DB6
+	update_unwatched a --allow-ingress all web
+	wait_for not syn_arrives $DB
+
+	run heddle a why --json "$(host_ip lan)" $DB:5432
+	fix=$(jq -r .fix <<<"$output")
+	on_host a sh -c "$(cut -d '`' -f 2 <<<"$fix")"
+	syn_arrives $DB
+	not syn_arrives $DB6
 	on_host a nft flush ruleset
 	wait_for not syn_arrives $DB
-	heddle a network update --opt-rm block-unpublished-tcp web
-	wait_for syn_arrives $DB
-	run -0 heddle a network update -o ip-masq=true web
+	run -0 update_unwatched a -o ip-masq=true web
 	[[ $output != *'not masqueraded'* && $(exposure_notes) == '[]' ]]
 }

@@ -102,23 +102,28 @@ restart_netd_with() {
 	settle a b
 }
 
-@test "guests behind a bridge or a veth reach only published ports, while a masqueraded VPN reaches all" {
+@test "guests behind a bridge, a veth or a masqueraded VPN reach only published ports, and only a VPN gets in by the ingress list" {
 	local guest
 	[[ -c /dev/net/tun ]] || skip "kernel: no /dev/net/tun"
 	start_hosts
 	veth_guest_start routed 10
 	vpn_peer_start peer 11
 	bridged_guest_start vm virbr0 12
-	wait_for reaches_db peer
-	for guest in vm routed; do
+	for guest in vm routed peer; do
 		wait_for reaches_published_port "$guest"
 		misses_db "$guest"
 	done
 
-	# The security page's advice for a VPN.
-	heddle a network update --allow-ingress 192.168.11.2 shop
+	follow_why 192.168.11.2 "${DB[0]}:81"
+	wait_for connects peer "${DB[0]}" 81
+	misses_db peer
+
+	update_unwatched a --allow-ingress 192.168.11.2,192.168.12.2 shop
 	wait_for connects peer "${DB[0]}" 80
 	[[ $(count_answers peer 80 "${DB[1]}") == 0 ]]
+	misses_db vm
+	update_unwatched a --allow-ingress all shop
+	wait_for misses_db peer
 }
 
 @test "netd closes the overlay to guests again after a flush, also if its only container has no firewall entry" {
@@ -193,15 +198,14 @@ restart_netd_with() {
 	heddle a why proxy "${DB[0]}:80"
 }
 
-@test "unguarded and masquerade = false open the overlay at a restart of netd, and their removal closes it" {
-	local line
+@test "unguarded opens the overlay at a restart of netd, and masquerade = false only its UDP ports" {
 	start_hosts
 	bridged_guest_start vm virbr0 12
-	for line in 'unguarded = shop' 'masquerade = false'; do
-		misses_db vm
-		restart_netd_with "$line"
-		wait_for reaches_db vm
-		restart_netd_with
-	done
+	misses_db vm
+	restart_netd_with 'unguarded = shop'
+	wait_for reaches_db vm
+	restart_netd_with 'masquerade = false'
+	[[ $(connect vm "${DB[0]}" 80 udp) != nothing && $(count_answers vm 80 "${DB[@]}") == 2 ]]
+	restart_netd_with
 	misses_db vm
 }

@@ -38,7 +38,7 @@ is_within() {
 
 @test "the work for containers' packets on one host is bounded" {
 	count_work 'one host'
-	is_within 'one host | neighbour'      2 4 2    15 76 31
+	is_within 'one host | neighbour'      2 4 2    16 76 31
 	is_within 'one host | outside'        3 6 3    22 96 41
 	is_within 'one host | published port' 3 6 3    21 117 45
 }
@@ -47,12 +47,12 @@ is_within() {
 	count_work '^(overlay|service)'
 	is_within 'overlay | overlay'                  20 43 16     114 384 149
 	is_within 'service | overlay beside a service' 73 130 17    400 844 152
-	is_within 'service | routing mesh'             82 292 50    443 1746 332
+	is_within 'service | routing mesh'             82 292 55    443 1746 356
 }
 
 @test "other programs' established connections meet few of heddle's rules" {
 	count_work '^beside'
-	is_within "beside Docker | Docker's neighbour"     2 20 13     13 186 92
+	is_within "beside Docker | Docker's neighbour"     2 20 13     14 186 92
 	is_within "beside Docker | Docker's outside"       3 22 15     19 184 99
 	is_within 'beside a foreign VXLAN | foreign VXLAN' 20 86 45    124 714 315
 }

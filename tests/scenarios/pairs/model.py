@@ -160,15 +160,14 @@ class Model:
         return SPARE[family] if self.has("outbound") and family == self.families[0] else UPLINK[family]
 
     def outbound(self, container, family):
-        # Without masquerading, replies to host b's container enter by host a.  heddle-overlay(8) rules that out with any list, and
-        # docs/internals/kernel.md says that TCP then needs block-unpublished-tcp, or br_netfilter.
+        # Without masquerading, replies to host b's container enter by host a.  heddle-overlay(8) rules that out with any list.
         is_asymmetric = container.host != "a" and self.has("masq")
         has_list = self.has("egress") or self.has("ingress")
         loses_udp = has_list or "docker" in engines_of(self.settings)  # heddle-overlay(8): to Docker's FORWARD policy
 
         def connects(*lists):
             expected = self.gets_out(container, *lists)
-            return None if expected and is_asymmetric and (has_list or not self.has("block")) else expected
+            return None if expected and is_asymmetric and has_list else expected
 
         def resolves(*lists):
             if self.has_lost_name_servers(container):
@@ -209,7 +208,7 @@ class Model:
         is_closed = self.is_internal or self.has_ingress_list
 
         # WITHOUT MASQUERADING in heddle-overlay(8).  The router's route names host a.
-        is_behind_other_node = container.host != "a" and self.has("masq") and not self.has("block")
+        is_behind_other_node = container.host != "a" and self.has("masq") and self.has_ingress_list
         if (is_unprotected or is_behind_other_node) and not (self.is_internal or self.refuses_far_client):
             # heddle-firewall(8): "if the host's other rules allow it".  Docker's FORWARD policy does not.
             from_far = "docker" not in engines_of(self.settings) or None

@@ -121,11 +121,11 @@ A released address is in quarantine for 60 s. A container that returns to the ne
 name, gets its former addresses again, so a restart loop under Podman holds one address of each subnet. It gets another address if the former
 one is outside *--ip-range* or was taken meanwhile, and it may after a restart of netd. For *heddle attach*, the name is the container ID.
 
-Limit: Docker does not say which container an address is for, so each restart takes a new one. Docker slows a restart loop down, but until
-then a few of them can leave other hosts without addresses in a small subnet.
+Docker does not say which container an address is for, so each restart takes a new one. If no host has a free address, the quarantine of the
+oldest ends early.
 
 An overlay uses only the first 2^62 addresses of an IPv6 subnet: in _fd00:1::/64_, those up to _fd00:1::3fff:ffff:ffff:ffff_. A fixed address
-beyond them is refused. An *--ip-range* that begins beyond them is ignored, and *heddle network create* warns of that.
+beyond them is refused, and so is an *--ip-range* that begins there.
 
 ## While a host is off
 

@@ -323,8 +323,8 @@ In these cases, heddle does not masquerade the program's packets, so its connect
 - A or B has an allow-list, is internal, is not masqueraded, or is not a heddle network.
 - A uses anti-spoofing.
 
-If A has anti-spoofing, the host drops the packets. Otherwise they can leave the host with the address on B, if the policy of *FORWARD* is *ACCEPT*.
-An egress allow-list on A still restricts their destinations. To reach the outside, let the program use the container's address on A.
+The host drops them if B is masqueraded and A is a bridge or overlay of heddle's, unless a rule of yours masquerades them. Otherwise they can leave with the address on B.
+To reach the outside, let the program use the container's address on A.
 
 # OTHER VERSIONS OF DOCKER
 

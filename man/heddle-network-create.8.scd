@@ -169,13 +169,11 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	Without masquerading, a container keeps its address at the published ports of other networks, too. If the server is also on the client's
 	network, it replies there and bypasses the NAT: UDP fails, and TCP may. Connect to the server's name or address instead.
 
-	An overlay without masquerading needs a route to it through some node. A machine that uses the route reaches all TCP and UDP ports of
+	An overlay without masquerading needs a route to it through some node. A machine that uses the route reaches all UDP ports of
 	the containers on other nodes, published or not. *create*, *update* and *heddle doctor* say so. See WITHOUT MASQUERADING in *heddle-overlay*(8).
 
 *block-unpublished-tcp* (overlay; boolean, default false)
-	Drop TCP connection requests from outside the network to unpublished ports, on every node, also without masquerading and where
-	*netd.conf*(5) lists the network as _unguarded_. Replies to the containers' own connections may still enter by any node. UDP stays open.
-	See WITHOUT MASQUERADING in *heddle-overlay*(8).
+	Close the unpublished TCP ports also on nodes whose *netd.conf*(5) lists the network as _unguarded_, and on nodes with 2.8.0.
 
 *block-routed-except* (bridge; *none*, or up to 256 subnets with commas between them; default not set)
 	Drop new connections from outside the network to floating addresses and to the subnets that this host routes through its containers,

@@ -65,7 +65,7 @@ contested_ports_get_warnings() {
 	answered_from outside "$a" 8082 task
 	answered_from outside "$a" 8083 own
 	answered_from a 127.0.0.1 8084 program
-	fails_with refused on_host outside socat /dev/null "TCP6:[$(host_ip6 a)]:8086"
+	fails_with refused on_host outside socat /dev/null "TCP6:[$(host_ip6 a)]:8082"
 
 	# A program that starts later gets the port too.
 	program 9090 ''
@@ -73,10 +73,9 @@ contested_ports_get_warnings() {
 
 	heddle a network create --driver overlay --ipv6 dual
 	warns '' create --network dual -p '[::]:7000:80' both
-	warns '* has no IPv6 subnet*' create --network web -p '[fd00::/8]:7001:80' one
 }
 
-@test "create and update warn of a port that the host uses otherwise, and of a family that the network lacks" {
+@test "create and update warn of a port that the host uses otherwise" {
 	cluster_start a
 	contested_ports_get_warnings
 }

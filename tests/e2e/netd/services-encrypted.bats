@@ -90,6 +90,7 @@ has_stalled() { ! "$@" ss -HtniO state established '( sport = 81 or dport = 8081
 	netd_start a
 	run heddle a cluster join "$(token_create b)" "$(host_ip b)"
 	[[ $status -eq 0 ]]
+	heddle a service ps shop
 	wait_for on_host a ip link show hb-6d6573680000
 	on_host a socat -u TCP:127.0.0.1:8080,connect-timeout=2 - || :
 	wire_is_clean joined

@@ -232,7 +232,7 @@ has_spare_guard() { at "$1" nft list table inet heddle-spare-guard >/dev/null 2>
 	run_on b app web -p '[::1]:8090:80'
 	run_on b plain web -p 8091:80
 	run heddle a network update --allow-egress none web
-	[[ $status -eq 0 && $output == *"node b has not applied"* ]] || fail "$output"
+	[[ $status -eq 1 && $output == *"node b has not applied"* ]] || fail "$output"
 	run heddle b repair
 	[[ $status -ne 0 && $output == *app*docker_gwbridge* && $output != *"cannot repair"*plain* ]] || fail "$output"
 	[[ $(heddle a cluster status) == *"node b has not applied"* ]]
@@ -249,7 +249,7 @@ has_spare_guard() { at "$1" nft list table inet heddle-spare-guard >/dev/null 2>
 	run_on b app shop -p 8090:80
 	run_on b plain shop
 	run heddle a network update --allow-egress none shop
-	[[ $status -eq 0 && $output == *"node b has not applied"* ]] || fail "$output"
+	[[ $status -eq 1 && $output == *"node b has not applied"* ]] || fail "$output"
 	run heddle b repair
 	[[ $status -ne 0 && $output == *app*docker_gwbridge* && $output != *"cannot repair"*plain* ]] || fail "$output"
 	# With Docker 27 and earlier, doctor also has a note about the window at each start.

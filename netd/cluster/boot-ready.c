@@ -100,22 +100,12 @@ static bool continue_alone_after_timeout(struct cluster *c, ms_t now)
 	return true;
 }
 
-/* Start gossip with the stored address, if the start has failed only because the host has none. */
-static void start_without_address(struct cluster *c)
+bool boot_ready_is_address_overdue(const struct cluster *c, ms_t now)
 {
-	const ms_t started_at = c->boot_readiness.started_at;
-	struct err e = { 0 };
-
-	if (!c->sockets || c->start_or_join_error.errnum != EADDRNOTAVAIL ||
-	    c->daemon->self.has_cluster_tunnel || ip_is_set(&c->daemon->config.advertise_ip))
-		return;
-	c->is_address_awaited = true;
-	if (cluster_start_gossip(c, &e) < 0) {
-		c->is_address_awaited = false;
-		return;
-	}
-	c->start_retry_at = MS_NEVER;
-	c->boot_readiness.started_at = started_at; /* the wait is not repeated */
+	return !c->gossip && !c->boot_readiness.is_ready &&
+	       now - c->boot_readiness.started_at >= LINK_WAIT_MS && c->sockets &&
+	       c->start_or_join_error.errnum == EADDRNOTAVAIL &&
+	       !c->daemon->self.has_cluster_tunnel && !ip_is_set(&c->daemon->config.advertise_ip);
 }
 
 void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
@@ -125,8 +115,6 @@ void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
 
 	if (readiness->is_ready || now < readiness->check_at)
 		return;
-	if (!c->gossip && now - readiness->started_at >= LINK_WAIT_MS)
-		start_without_address(c);
 	readiness->check_at = now + POLL_MS;
 	/* Without a gossip core, as on a clone, the host's other containers must still start. */
 	if (c->gossip)

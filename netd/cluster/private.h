@@ -413,6 +413,8 @@ json_t *cluster_misbehaving_nodes_json(const struct cluster *c);
 void boot_ready_start_waiting(struct cluster *c);
 void boot_ready_on_gossip_start(struct cluster *c, enum blocks_start how);
 void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now);
+/* Whether the wait after the boot is over, and only the lack of an address keeps gossip down. */
+bool boot_ready_is_address_overdue(const struct cluster *c, ms_t now);
 
 /* ---- gossip-io.c ------------------------------------------------------------------- */
 

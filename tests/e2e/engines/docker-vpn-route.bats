@@ -5,7 +5,7 @@
 #
 # covers: drivers/docker/default-route.c
 
-# shellcheck disable=SC2154 # the libraries set them
+# shellcheck disable=SC2016,SC2154 # a condition for eval; variables of the libraries
 
 load ../../lib/cluster
 load ../../lib/engine

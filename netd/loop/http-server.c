@@ -3,6 +3,7 @@
 #include "netd/loop/http-server.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -78,6 +79,7 @@ int http_server_listen(const struct node_addr *addr, int *ret)
 	const int on = 1;
 
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
+	    setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) < 0 ||
 	    bind(fd, (struct sockaddr *)&to, len) < 0 || listen(fd, BACKLOG) < 0)
 		return -errno;
 	*ret = MOVE_FD(fd);

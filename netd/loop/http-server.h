@@ -32,7 +32,10 @@ struct http_server {
 	void *ctx;
 };
 
-/* Return: 0 with a listening socket for http_server_start(); a negative errno. */
+/*
+ * The host need not have the address yet, as when a VPN starts later.
+ * Return: 0 with a listening socket for http_server_start(); a negative errno.
+ */
 int http_server_listen(const struct node_addr *addr, int *ret);
 
 /**

@@ -63,8 +63,8 @@ struct config_pool {
 
 /* The metrics listener.  Neither member is set if it is disabled. */
 struct config_metrics {
-	char *path;			/* unix socket */
-	struct node_addr loopback_addr; /* loopback address; ip not set: none */
+	char *path;		   /* unix socket */
+	struct node_addr tcp_addr; /* ip not set: none */
 };
 
 #define CONFIG_KEYS 25

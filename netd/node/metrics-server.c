@@ -2,6 +2,7 @@
 /* metrics-server - see metrics-server.h */
 #include "netd/node/metrics-server.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +13,9 @@
 #include "netd/loop/http-server.h"
 #include "netd/loop/unix-listener.h"
 #include "netd/loop/metrics.h"
+
+#define LOG_AREA "metrics"
+#include "netd/loop/log.h"
 
 #define CONNECTIONS_MAX 8
 
@@ -43,17 +47,23 @@ int metrics_server_open(struct metrics *m, struct ev_loop *loop, const struct co
 	char text[ADDRESS_STRLEN];
 	int fd, r;
 
-	if (!where->path && !ip_is_set(&where->loopback_addr.ip)) {
+	if (!where->path && !ip_is_set(&where->tcp_addr.ip)) {
 		*ret = NULL;
 		return 0;
 	}
 	if (where->path) {
 		r = unix_listener_open(where->path, socket_gid, &fd, e);
 	} else {
-		r = http_server_listen(&where->loopback_addr, &fd);
+		r = http_server_listen(&where->tcp_addr, &fd);
 		if (r < 0)
 			(void)err_sys(e, -r, "listen on %s for metrics",
-				      format_ip_and_port(&where->loopback_addr, text));
+				      format_ip_and_port(&where->tcp_addr, text));
+	}
+	/* This host cannot have the address: it lacks IPv6, or the address needs a scope. */
+	if (!where->path && (r == -EAFNOSUPPORT || r == -EADDRNOTAVAIL || r == -EINVAL)) {
+		log_warning("%s", e->msg);
+		*ret = NULL;
+		return 0;
 	}
 	if (r < 0)
 		return r;

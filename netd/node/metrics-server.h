@@ -2,7 +2,7 @@
 /*
  * metrics-server - serve GET /metrics over HTTP
  *
- * It listens on a Unix socket or a loopback address and is sized for one scrape every few seconds:
+ * It listens on a Unix socket or a TCP port and is sized for one scrape every few seconds:
  * one response per connection, and few concurrent connections.
  */
 #ifndef NETD_METRICS_SERVER_H

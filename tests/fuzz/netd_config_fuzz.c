@@ -31,7 +31,7 @@ static void check_config(const struct config *c)
 	MUST(c->vni_min >= 1 && c->vni_min <= c->vni_max && c->vni_max <= CONFIG_VNI_MAX);
 	MUST(c->vxlan_port > 0);
 	MUST(*c->data_dir == '/' && *c->run_dir == '/' && *c->cni_conf_dir == '/');
-	MUST(!c->metrics_listen_addr.path || !ip_is_set(&c->metrics_listen_addr.loopback_addr.ip));
+	MUST(!c->metrics_listen_addr.path || !ip_is_set(&c->metrics_listen_addr.tcp_addr.ip));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -194,7 +194,7 @@ refused() {
 	kill "$listener"
 }
 
-@test "metrics are served on a loopback address" {
+@test "metrics are served only on the configured address, which may appear after netd has started" {
 	host_start a
 	netd_configure a "metrics = 127.0.0.1:9794"
 	netd_start a
@@ -204,6 +204,12 @@ refused() {
 	[[ $output == 404 ]]
 	run on_host a curl -sS http://10.99.0.1:9794/metrics
 	[[ $status -ne 0 ]]
+
+	netd_stop a
+	netd_configure a "metrics = 10.98.0.7:9794"
+	netd_start a
+	on_host a ip address add 10.98.0.7/32 dev lo
+	on_host a curl -sSf --noproxy '*' -o /dev/null http://10.98.0.7:9794/metrics
 }
 
 @test "a full disk rejects additions, everything else keeps working, and freed space is detected" {

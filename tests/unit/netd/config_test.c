@@ -110,7 +110,7 @@ static void every_key_is_read(void **state)
 	assert_int_equal(c.log_level, LOG_DEBUG);
 	assert_int_equal(c.log_format, LOG_JSON);
 	assert_null(c.metrics_listen_addr.path);
-	assert_int_equal(c.metrics_listen_addr.loopback_addr.port, 9000);
+	assert_int_equal(c.metrics_listen_addr.tcp_addr.port, 9000);
 	assert_string_equal(c.extra_driver_socket_path, "/d.sock");
 	assert_int_equal(c.n_trusted_interfaces, 2);
 	assert_string_equal(c.trusted_interfaces[1], "br-lan");
@@ -156,7 +156,6 @@ static void an_invalid_setting_is_refused_with_its_line(void **state)
 		{ "user = no-such-user-here", "there is no such user" },
 		{ "log-level = loud", "expected one of error, warning, info, debug" },
 		{ "log-format = xml", "expected one of text, json" },
-		{ "metrics = 10.0.0.1:9000", "on a loopback address or a unix socket only" },
 		{ "metrics = tcp", "expected unix:PATH" },
 		{ "vxlan-port = 70000", "netd.conf:1: vxlan-port: \"70000\": a port is" },
 		{ "vxlan-port = -1", "a port is a number" },

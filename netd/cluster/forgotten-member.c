@@ -85,11 +85,28 @@ static void send_forget_records(struct cluster *c, const struct peer *to)
 	gossip_send_no_piggyback(c->gossip, to, &w);
 }
 
+/* Return: whether node @id was still probed. */
+static bool stop_split_brain_probes(struct cluster *c, const struct node_id *id)
+{
+	for (size_t i = 0; i < CLUSTER_FORGOTTEN; i++) {
+		struct forgotten_node *node = &c->forgotten_nodes[i];
+
+		if (!node->forgotten_at_s || !node_id_equal(&node->id, id))
+			continue;
+		*node = (struct forgotten_node){ .forgotten_at_s = 0 };
+		return true;
+	}
+
+	return false;
+}
+
 bool cluster_refuse_former_member(struct cluster *c, const struct channel_input *in,
 				  const struct node_addr *from)
 {
 	const bool is_new_session = in->verdict == WIRE_KNOWN;
-	const struct member *m = cluster_find_member(c, &in->from);
+	const struct members *members = gossip_members(c->gossip);
+	const uint32_t slot = members_find(members, &in->from);
+	const struct member *m = slot == MEMBER_NONE ? NULL : members_at(members, slot);
 
 	/* The process that leaves keeps its session, for its last grants.  An old disk needs one. */
 	if (is_new_session && m && m->state == MEMBER_LEFT) {
@@ -105,7 +122,7 @@ bool cluster_refuse_former_member(struct cluster *c, const struct channel_input 
 	 * other message comes from a node that still takes this one for a member.
 	 */
 	if (is_new_session ||
-	    (in->len > 0 && in->plain[0] != TLV_FORGET && split_brain_untrack_node(c, &in->from)))
+	    (in->len > 0 && in->plain[0] != TLV_FORGET && stop_split_brain_probes(c, &in->from)))
 		send_forget_records(c, &(struct peer){ .id = in->from, .addr = *from });
 
 	return true;

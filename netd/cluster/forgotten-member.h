@@ -45,7 +45,4 @@ void cluster_load_lockout(struct cluster *c);
 /* Periodically, while up: detect and store this node's lockout, and cut off forgotten members. */
 void cluster_enforce_lockouts(struct cluster *c);
 
-/* Stop probing for a split brain with node @id.  Return: whether it was probed. */
-bool split_brain_untrack_node(struct cluster *c, const struct node_id *id);
-
 #endif

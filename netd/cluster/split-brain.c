@@ -21,7 +21,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
 #include "netd/loop/sockaddr.h"
-#include "netd/cluster/forgotten-member.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
 #include "netd/node/lmdb-store.h"
@@ -143,22 +142,6 @@ void split_brain_track_forgotten_node(struct cluster *c, const struct profile *p
 		ev_timer_start(c->daemon->loop, &c->split_brain_timer);
 }
 
-bool split_brain_untrack_node(struct cluster *c, const struct node_id *id)
-{
-	for (size_t i = 0; i < CLUSTER_FORGOTTEN; i++) {
-		struct forgotten_node *node = &c->forgotten_nodes[i];
-
-		if (!node->forgotten_at_s || !node_id_equal(&node->id, id))
-			continue;
-		log_debug("no longer probing for forgotten node %s", node->name);
-		*node = (struct forgotten_node){ .forgotten_at_s = 0 };
-		save_forgotten_nodes(c);
-		return true;
-	}
-
-	return false;
-}
-
 /* Whether the node is a member again, at any address, or another member has its address. */
 static bool has_returned_or_was_replaced(const struct cluster *c, const struct forgotten_node *node)
 {
@@ -182,7 +165,9 @@ static void probe_forgotten_nodes(struct ev_loop *loop, struct ev_timer *timer, 
 			continue;
 		if (has_returned_or_was_replaced(c, node) ||
 		    time(NULL) - node->forgotten_at_s > KEEP_S) {
-			(void)split_brain_untrack_node(c, &node->id);
+			log_debug("no longer probing for forgotten node %s", node->name);
+			*node = (struct forgotten_node){ .forgotten_at_s = 0 };
+			save_forgotten_nodes(c);
 			continue;
 		}
 		if (cluster_now_ms(c) - node->last_reply_at > REPLY_TIMEOUT_MS)

@@ -3,7 +3,7 @@
 #
 # heddle service: a name and a VIP, with tasks on several hosts.
 #
-# covers: cli/service.c cli/services/{drain.*,service-*} netd/services/* netd/model/service-* netd/networks/vip.c
+# covers: cli/service*.c cli/services/{drain.*,service-*} netd/services/* netd/model/service-* netd/networks/vip.c
 # covers: overlay/blocks/vip-reservation.c lib/firewall/ports/shadowed-services.*
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; tests/lib sets variables

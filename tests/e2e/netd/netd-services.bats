@@ -4,7 +4,7 @@
 #
 # Services: one VIP for the tasks of all hosts, and a published port on every node.
 #
-# covers: netd/services/* cli/service.c cli/services/{drain.*,replica*,rolling-update.*,task-readiness.*}
+# covers: netd/services/* cli/service*.c cli/services/{drain.*,replica*,rolling-update.*,task-readiness.*}
 # covers: netd/plane/services/load-balancer.* lib/firewall/ports/udp-reply-source.* docs/services.md tests/system/docs/typist.py
 
 load ../../lib/cluster

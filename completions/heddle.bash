@@ -78,7 +78,7 @@ _heddle_names() {
 	'network rm' | 'network update' | 'network inspect' | 'network log' | lxc-config | docker-join) _heddle_networks ;;
 	'network connect' | 'network disconnect') _heddle_networks; _heddle_attachments ;;
 	'node inspect' | 'node forget' | 'key seal') _heddle_nodes ;;
-	'service ps' | 'service inspect' | 'service update' | 'service rm') _heddle_services ;;
+	'service ps' | 'service inspect' | 'service logs' | 'service update' | 'service rm') _heddle_services ;;
 	'service drain') _heddle_attachments ;;
 	'key rotate') printf '%s\n' add use remove ;;
 	attach) _heddle_namespaces ;;

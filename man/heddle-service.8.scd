@@ -12,9 +12,10 @@ heddle-service - load-balance connections across the containers of a cluster
 *heddle service ls* [_OPTIONS_]++
 *heddle service ps* [_OPTIONS_] _SERVICE_...++
 *heddle service inspect* [*--pretty*] [*-f* _FORMAT_] _SERVICE_...++
+*heddle service logs* [_OPTIONS_] _SERVICE_++
 *heddle service update* [_OPTIONS_] _SERVICE_ [*--* _COMMAND_]++
 *heddle service drain* [*--off*] [*-t* _SECONDS_] _CONTAINER_++
-*heddle service rm* _SERVICE_...
+*heddle service rm* [*--all-hosts*] _SERVICE_...
 
 # EXAMPLE
 
@@ -53,8 +54,8 @@ status is 1, but the service exists: remove it and create it again, or start its
 	With *--name*, that command must begin with *docker* or *podman*.
 
 *-e*, *--env* _KEY=VALUE_, *--env-file* _FILE_, *--mount* _MOUNT_, *-u*, *--user* _USER_, *-w*, *--workdir* _DIR_, *--hostname* _HOSTNAME_
-	With _IMAGE_, these options are passed on to the engine's *run*, with their values unchanged. Unlike in Swarm, _FILE_ is read again for
-	each new task, so keep it, and give each of its variables a value.
+	With _IMAGE_, these options are passed on to the engine's *run*. Unlike in Swarm, _FILE_ is read again for
+	each new task, so keep it. It must be a regular file, in which each variable has a value.
 
 	heddle refuses *--env* without a value, which a later *scale* would lose. It also refuses Swarm's templates, such as _{{.Task.Slot}}_, in
 	*--env*, *--mount* and *--hostname*.
@@ -64,6 +65,12 @@ status is 1, but the service exists: remove it and create it again, or start its
 
 *--network* _NETWORK_
 	The overlay network of the service and its tasks, by name or ID. Required. It must not have *--disable-dns*.
+	With _COMMAND_ or _IMAGE_, repeat the option to connect the tasks to further networks.
+
+*--update*
+	If the service exists, make its ports, health check, labels, *--affinity* and *--prefer-local* equal to this command line. Ports that
+	heddle has assigned stay. Another network, endpoint mode or *--ip* is refused. With _COMMAND_ or _IMAGE_, also update this host's tasks,
+	as *service update --this-host* does; the image is pulled as with *--image*, and *--order* applies. Without *--replicas*, their number stays.
 
 *-p*, *--publish* _PORT_
 	Publish a port on every host of the cluster and forward it to the tasks: _8080:80_, _8080:80/udp_ or _8000-8002:80-82_. If you give
@@ -221,6 +228,23 @@ or is forgotten. If this host runs fewer tasks than *service scale* last asked o
 *service inspect* prints the service in Docker's JSON format, plus its tasks and any conflicts with other services. *--pretty* prints a
 human-readable summary instead.
 
+# LOGS
+
+*service logs* prints the logs of the service's tasks on this host, including the stopped ones that heddle has started, and names the hosts
+that it has left out. Each line begins with _TASK_@_HOST_. Lines of different tasks are not sorted, and control characters are escaped.
+
+*-f*, *--follow*
+	Keep printing new lines. Tasks that start later are not included.
+
+*-n*, *--tail* _N_
+	Print only the last _N_ lines of each task. Default: all.
+
+*--since* _TIME_
+	Print only the lines since a time, or a duration such as _10m_, as the engine's *logs* does.
+
+*-t*, *--timestamps*
+	Print each line's time.
+
 # UPDATE
 
 *--publish-add* _PORT_
@@ -245,8 +269,8 @@ A service's name, network and VIPs cannot be changed.
 
 # ROLLING UPDATE
 
-*service update* with *--image* or _COMMAND_ replaces the tasks that heddle started on this host. Run it on each host that has such tasks; the
-command is never sent to other nodes.
+*service update* with *--image*, *--force* or _COMMAND_ replaces the tasks that heddle started on this host. While another live host has a saved
+command for the service, or runs 2.8.0 and has tasks, it needs *--all-hosts* (see ALL HOSTS) or *--this-host*.
 
 ```
 heddle service update --image IMAGE:2 hello-world
@@ -268,17 +292,23 @@ label _heddle.replaces_, is undrained or started again. Any other failed task is
 The saved command changes when the first task has been replaced. Stopped tasks are replaced too, and are kept until then. heddle removes no volume.
 
 After a failure or an interruption, run the command again to continue, or with the previous image or _COMMAND_ to roll back. Tasks that already run
-_COMMAND_ are not replaced without *--force*. They are tested like new ones, but their earlier restarts do not count.
+_COMMAND_, and the image that its tag names now, are not replaced without *--force*. They are tested like new ones, but their earlier restarts do not count.
 One that *scale* started has no predecessor, and heddle cannot tell whether it was ever ready, so it is kept if it fails. A rollback replaces it.
 
 *--image* _IMAGE_
 	Replace the image in the saved command, and print the old and the new one, except with *--json*. The command's options, arguments and directory stay.
 	This is refused together with _COMMAND_, and for a saved command without an image, as with *--rootfs*.
 
+	heddle first pulls _IMAGE_ if it is missing, or if its name has a tag and a registry other than _localhost_; a failed pull fails the update.
+	It does not pull a name such as _app:2_ again, which may be a local build's, unless the saved command has *--pull always* or *newer*.
+
+*--this-host*
+	Replace only this host's tasks. Such updates can run on all hosts at once, if they change no setting. On a host without tasks, only the
+	saved command changes.
+
 *--force*
-	Replace all tasks that heddle started on this host, as after the image's tag has moved or an *--env-file* has changed. Without _COMMAND_,
-	the saved command runs, in its saved directory. heddle pulls only what the command would pull, so pull the image first, or put
-	*--pull always* into _COMMAND_.
+	Replace all tasks that heddle started on this host, as after an *--env-file* has changed. Without _COMMAND_,
+	the saved command runs, in its saved directory. heddle pulls only what the command would pull.
 
 	After a failure or an interruption, repeat the update with *--force*, which replaces all tasks again. Going back needs *--image* with the
 	old image's ID or digest, because the tag now names the new image.
@@ -286,7 +316,8 @@ One that *scale* started has no predecessor, and heddle cannot tell whether it w
 *--order* *start-first*|*stop-first*
 	With *stop-first*, an old task is stopped before the new one starts, and is started again if the new one fails, unless it ran with *--rm*.
 	If the engine lacks the image, heddle pulls it before the first stop; with *--pull never* it fails instead.
-	The default is *start-first*. The option is required if the command has a writable volume, a host port or a fixed address.
+	The default is *stop-first* if the command has a writable volume, a host port, a fixed address or a *--name*, and otherwise *start-first*.
+	With *--this-host* and tasks on other hosts, heddle does not choose *stop-first* itself: give it, and update one host at a time.
 	A new task that keeps the address of an old one needs *stop-first*.
 	If *stop-first* replaces a service's only task, that task keeps getting connections while it drains, so a short *--timeout* is enough.
 
@@ -295,6 +326,21 @@ One that *scale* started has no predecessor, and heddle cannot tell whether it w
 
 *-t*, *--timeout* _SECONDS_
 	How long to wait for each old task's connections to close, before it is stopped anyway. Default: 60.
+
+# ALL HOSTS
+
+With *--all-hosts*, *service update*, *rm* and *logs* also run heddle on the service's other hosts, through your own *ssh*, with its config and
+host keys. It connects to each node's name, with all forwarding off, and uses *sudo -n* unless it logs in as root. The remote heddle
+refuses if it is not that node of this cluster. No node can make another run a command.
+
+*update* takes *--image* or *--force*, and each host uses its own saved command. Nothing changes until every live host has answered and has the image,
+and none may run 2.8.0. The hosts are then updated one at a time, this one first, and the first failure stops the rest. If you interrupt the command,
+the current remote host finishes its update. A dead host is left out and named, and the exit status is 1.
+
+*rm* always removes the service. It names the hosts on which tasks that heddle has started remain, and with *--all-hosts* then exits with 1.
+
+*HEDDLE_SSH*
+	This variable replaces the command *ssh*, and is read by a shell. To use your own keys under sudo, set it to *sudo -u* _USER_ *ssh*.
 
 # DRAIN
 

@@ -82,27 +82,14 @@ static int read_service(struct replica_set *set, struct err *e)
 	return replica_command_check(s->command, e);
 }
 
-int replica_set_open(const struct host_conf *host_conf, const char *id, const char *name,
-		     struct replica_set *ret, struct err *e)
+static int read_file(const char *id, const char *name, struct replica_set *ret, struct err *e)
 {
-	AUTO_FREE char *lock = xasprintf("service tasks %s", name);
+	const struct host_conf *host_conf = ret->host_conf;
 	AUTO_FREE char *by_id = id ? xasprintf("%s/services/%s.json", host_conf->state_dir, id)
 				   : NULL;
 	json_error_t json_error;
-	struct timeval now;
 	int r;
 
-	/* A user who may not lock has a state directory of their own, or none. */
-	*ret = (struct replica_set){ .host_conf = host_conf, .lock = lock_acquire(lock, LOCK_MS) };
-	(void)gettimeofday(&now, NULL);
-	ret->service.started_label_us = (int64_t)now.tv_sec * 1000000 + now.tv_usec;
-	if (ret->lock == -ETIMEDOUT) {
-		r = err_msg(
-			e, EBUSY,
-			"another heddle command is changing the tasks of service %s on this host",
-			name);
-		return err_advise(e, r, ": ", "wait for it, or interrupt it");
-	}
 	ret->path = by_id && (access(by_id, F_OK) == 0 || errno != ENOENT)
 			    ? MOVE_PTR(by_id)
 			    : find_file_by_name(host_conf, name);
@@ -116,6 +103,34 @@ int replica_set_open(const struct host_conf *host_conf, const char *id, const ch
 	if (!ret->stored_json)
 		return err_msg(e, EINVAL, "%s: %s", ret->path, json_error.text);
 	return read_service(ret, e);
+}
+
+int replica_set_read(const struct host_conf *host_conf, const char *id, const char *name,
+		     struct replica_set *ret, struct err *e)
+{
+	*ret = (struct replica_set){ .host_conf = host_conf, .lock = -1 };
+
+	return read_file(id, name, ret, e);
+}
+
+int replica_set_open(const struct host_conf *host_conf, const char *id, const char *name,
+		     struct replica_set *ret, struct err *e)
+{
+	AUTO_FREE char *lock = xasprintf("service tasks %s", name);
+	struct timeval now;
+	int r;
+
+	/* A user who may not lock has a state directory of their own, or none. */
+	*ret = (struct replica_set){ .host_conf = host_conf, .lock = lock_acquire(lock, LOCK_MS) };
+	(void)gettimeofday(&now, NULL);
+	ret->service.started_label_us = (int64_t)now.tv_sec * 1000000 + now.tv_usec;
+	if (ret->lock != -ETIMEDOUT)
+		return read_file(id, name, ret, e);
+	r = err_msg(e, EBUSY,
+		    "another heddle command is changing the tasks of service %s on this host",
+		    name);
+
+	return err_advise(e, r, ": ", "wait for it, or interrupt it");
 }
 
 void replica_set_clear(struct replica_set *set)

@@ -60,6 +60,9 @@ struct replica_set {
  */
 int replica_set_open(const struct host_conf *host_conf, const char *id, const char *name,
 		     struct replica_set *ret, struct err *e);
+/* The same without the lock, for a caller that changes nothing. */
+int replica_set_read(const struct host_conf *host_conf, const char *id, const char *name,
+		     struct replica_set *ret, struct err *e);
 void replica_set_clear(struct replica_set *set);
 
 /**

@@ -10,8 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 
-int service_fetch(const struct host_conf *host_conf, const char *name, json_t **ret,
-			 struct err *e)
+int service_fetch(const struct host_conf *host_conf, const char *name, json_t **ret, struct err *e)
 {
 	return netd_request_send(host_conf, "service.inspect", json_pack("{s:s}", "name", name),
 				 NETD_REQUEST_MS, ret, e);
@@ -42,7 +41,7 @@ static json_t *fetch_service_network(const struct host_conf *host_conf, const js
 }
 
 void service_warn_of_new_ports(const struct host_conf *host_conf, const json_t *service,
-			      const json_t *requested)
+			       const json_t *requested)
 {
 	AUTO_JSON json_t *network = NULL;
 

@@ -172,9 +172,8 @@ reports_version() { answers 8080 "$1 orders secret file app:1 1000 /data till"; 
 
 new_image_keeps_the_rest() {
 	wait_for reports_version 1
-	fails_with 'choose --order' typed 'heddle service update --image app:2 shop'
-	run typed 'cd / && heddle service update --detach=false --order stop-first -t 1 --image app:2 shop'
-	[[ $status == 0 && ${lines[0]} == 'shop: image app:1 -> app:2' && $output == *'on this host'* && $output != *secret* ]]
+	run typed 'cd / && heddle service update --detach=false -t 1 --image app:2 shop'
+	[[ $status == 0 && ${lines[0]} == 'shop: image app:1 -> app:2' && $output == *stopping*starting*'on this host'* && $output != *secret* ]]
 	reports_version 2
 }
 

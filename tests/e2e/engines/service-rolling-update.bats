@@ -188,9 +188,6 @@ force_deploys_moved_tag() {
 	answers_are 3b
 	requests_end '1a 2a 3b'
 	[[ $(engine a ps --all --quiet | wc -l) == 2 ]]
-
-	service a scale shop=2 -- "$ENGINE" run -v data:/data shop
-	fails_with 'choose --order' service a update --force shop
 }
 
 # bats test_tags=slow
@@ -232,9 +229,7 @@ force_deploys_moved_tag() {
 	[[ $(containers b) == 'shop.2 shop.3 shop.9' ]]
 	[[ $(service b update shop -- docker run bb sh -c "$(server two 1)" 2>&1) == *'2 of 2 tasks on this host already run'* ]]
 
-	run service b update shop -- docker run -v data:/data bb
-	[[ $status -eq 125 && $output == *'a writable volume'*--order* ]]
-	run service b update --order stop-first shop -- docker run -v data:/data bb sh -c 'exit 3'
+	run service b update shop -- docker run -v data:/data bb sh -c 'exit 3'
 	[[ $status -ne 0 && $output == *'started again'*'2 old and 0 new'* ]]
 	answers_are two
 	service b update --order stop-first shop -- docker run -v data:/data bb sh -c "$(server three)"
@@ -263,16 +258,13 @@ force_deploys_moved_tag() {
 	[[ $status -ne 0 && $output == *'not found'* ]]
 }
 
-@test "for a fixed address, the only order that is offered is stop-first, which works" {
+@test "a task with a fixed address stops before its successor starts" {
 	need_dockerd
 	ENGINE=docker
 	cluster_with_engine a -- a
 	local command=(docker run --ip 10.64.0.7 bb sh -c)
 	service a create --detach --network web -p 8080:80 --replicas 1 shop -- "${command[@]}" "$(server one)"
-	run service a update shop -- docker run -v data:/data --ip 10.64.0.7 bb
-	[[ $status -ne 0 && $output == *'a fixed address'*'choose --order stop-first'* && $output != *start-first* ]] || fail "$output"
-	fails_with 'or --order start-first' service a update shop -- docker run -v data:/data bb
-	service a update --order stop-first shop -- "${command[@]}" "$(server two)"
+	service a update -t 1 shop -- "${command[@]}" "$(server two)"
 	wait_for answers_are two
 }
 
@@ -555,8 +547,8 @@ named_task_is_managed() {
 	fails_with '2 tasks cannot share' service a create --network web --replicas 2 shop -- "${named[@]}" true
 	service a create --network web -p 8080:80 shop -- "${named[@]}" "$(server one)"
 	fails_with '2 tasks cannot share' service a scale shop=2
-	fails_with 'use --order stop-first' service a update shop -- "${named[@]}" "$(server two)"
-	fails_with 'started again' service a update --order stop-first shop -- "${named[@]}" "$(crashing two 'sleep 3')"
+	fails_with 'use --order stop-first' service a update --order start-first shop -- "${named[@]}" "$(server two)"
+	fails_with 'started again' service a update shop -- "${named[@]}" "$(crashing two 'sleep 3')"
 	[[ $(containers a) == Front_end && $(service a ls 2>&1) != *note:* ]]
 	answers_are one
 	service a update --order stop-first shop -- "$ENGINE" run --rm --name Front_end bb sh -c "$(server two)"

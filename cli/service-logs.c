@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* heddle service logs: print the logs of a service's tasks, which each host's engine keeps. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/commands.h"
+#include "cli/services/prefixed-output.h"
+#include "cli/services/replica-engine.h"
+#include "cli/services/service-hosts.h"
+#include "cli/services/service-request.h"
+#include "host/base/progress-and-warnings.h"
+#include "host/engines/engine.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
+#include "lib/base/err.h"
+#include "lib/base/escape.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/docker/engine-container.h"
+
+/* The programs that print the logs. */
+struct log_readers {
+	json_t *options;	 /* which heddle and both engines spell alike */
+	json_t *command_by_task; /* for this host's tasks */
+	json_t *command_by_host; /* for the other hosts */
+};
+
+static void log_readers_clear(struct log_readers *readers)
+{
+	json_decref(readers->options);
+	json_decref(readers->command_by_task);
+	json_decref(readers->command_by_host);
+}
+
+/* @engine: only its command counts */
+static void add_task(struct log_readers *readers, const struct replica_service *engine,
+		     const char *name)
+{
+	json_t *command = replica_build_command(engine, "logs", readers->options);
+
+	(void)json_array_append_new(command, json_string(name));
+	(void)json_object_set_new(readers->command_by_task, name, command);
+}
+
+/* The stopped ones count too: their logs say why they have stopped. */
+static void add_started_tasks(const struct host_conf *host_conf, const json_t *service,
+			      struct log_readers *readers)
+{
+	AUTO(replica_set_clear) struct replica_set set = { 0 };
+	struct err e = { 0 };
+
+	if (replica_set_read(host_conf, json_text(service, "id"), json_text(service, "name"), &set,
+			     NULL) < 0)
+		return;
+	if (replica_engine_list(&set, &e) < 0)
+		notice_warn_failure(&e, "cannot list the tasks that heddle has started");
+	for (size_t i = 0; i < json_array_size(set.tasks.all); i++)
+		add_task(readers, &set.service, replica_name_at(set.tasks.all, i));
+}
+
+/* Add a task that Compose or the user has started.  Return: whether an engine knows it. */
+static bool add_foreign_task(const json_t *task, struct log_readers *readers)
+{
+	static const enum engine engines[] = { ENGINE_DOCKER, ENGINE_PODMAN };
+	AUTO_JSON json_t *command = NULL;
+
+	for (size_t i = 0; i < ARRAY_SIZE(engines); i++) {
+		AUTO(engine_container_freep) struct engine_container *container = NULL;
+		struct replica_service engine = { 0 };
+
+		json_decref(command);
+		engine.command = command =
+			json_pack("[s, s]", engine_get_command(engines[i]), "run");
+		if (engine_is_running(engines[i]))
+			container =
+				replica_engine_inspect_one(&engine, json_text(task, "container"));
+		if (container) {
+			add_task(readers, &engine, container->name);
+			return true;
+		}
+	}
+
+	return false;
+}
+
+/* Return: enum command_exit. */
+static int add_local_tasks(const struct host_conf *host_conf, const json_t *service,
+			   struct log_readers *readers)
+{
+	const char *self = json_text(service_hosts_find_self(service), "name");
+	int status = COMMAND_OK;
+	const json_t *task;
+	size_t i;
+
+	add_started_tasks(host_conf, service, readers);
+	json_array_foreach(json_object_get(service, "tasks"), i, task) {
+		const char *name = json_text(task, "name");
+
+		if (strcmp(json_text(task, "node"), self) != 0 ||
+		    json_object_get(readers->command_by_task, name) ||
+		    add_foreign_task(task, readers))
+			continue;
+		notice_warn("task %s is left out: neither Docker nor Podman shows it to this user",
+			    name);
+		status = COMMAND_FAILED;
+	}
+
+	return status;
+}
+
+/* Name the hosts that are left out.  Return: enum command_exit. */
+static int add_other_hosts(const struct host_conf *host_conf, const json_t *service,
+			   bool is_for_all_hosts, struct log_readers *readers)
+{
+	AUTO_JSON json_t *hosts = service_hosts_select(service, 0), *left_out = json_array();
+	AUTO_JSON json_t *words = json_pack("[s, s]", "logs", json_text(service, "id"));
+	AUTO_FREE char *names = NULL;
+	json_t *host;
+	size_t i;
+
+	(void)json_array_extend(words, readers->options);
+	json_array_foreach(hosts, i, host) {
+		json_t *command = NULL;
+
+		if (is_for_all_hosts && json_is_true(json_object_get(host, "alive")) &&
+		    !json_is_true(json_object_get(host, "old")) &&
+		    service_hosts_build_command(host_conf, host, words, &command, NULL) == 0)
+			(void)json_object_set_new(readers->command_by_host, json_text(host, "name"),
+						  command);
+		else
+			(void)json_array_append(left_out, host);
+	}
+	if (json_array_size(left_out) == 0)
+		return COMMAND_OK;
+	names = service_hosts_join_names(left_out);
+	notice_advise(xasprintf("the tasks on %s are left out", names), "; ", "%s",
+		      is_for_all_hosts
+			      ? "--all-hosts reaches only live hosts with heddle 3.0.0 or later"
+			      : "to include them, add --all-hosts");
+
+	return is_for_all_hosts ? COMMAND_FAILED : COMMAND_OK;
+}
+
+/* @self: this host's name; NULL if another host adds it.  Return: whether all have succeeded. */
+static bool run_readers(const struct log_readers *readers, const char *self)
+{
+	AUTO_FREE struct prefixed_program *programs =
+		xcalloc(json_object_size(readers->command_by_task) +
+				json_object_size(readers->command_by_host) + 1,
+			sizeof(*programs));
+	const json_t *command;
+	const char *name;
+	size_t n = 0;
+
+	json_object_foreach(readers->command_by_task, name, command)
+		programs[n++] = (struct prefixed_program){ command, .task = name, .host = self };
+	json_object_foreach(readers->command_by_host, name, command)
+		programs[n++] = (struct prefixed_program){ command, .host = name };
+	prefixed_output_run(programs, n);
+	while (n > 0 && !programs[n - 1].has_failed)
+		n--;
+
+	return n == 0;
+}
+
+/* Add the option to the array @o->dest, in its long form. */
+static int parse_log_option(const struct command_option *o, const char *text, struct err *e)
+{
+	if (!o->value_name)
+		return json_array_append_new(o->dest, json_sprintf("--%s", o->name));
+	if (strcmp(o->name, "tail") == 0 && strcmp(text, "all") == 0)
+		return 0;
+	if (strcmp(o->name, "tail") == 0 && decimal_parse(text, 0, INT32_MAX) < 0)
+		return err_msg(e, EINVAL, "--tail %s: must be a number, or all", text);
+	if (!escape_is_printable(text))
+		return err_msg(e, EINVAL, "--%s %s: not a time", o->name, text);
+
+	return json_array_append_new(o->dest, json_sprintf("--%s=%s", o->name, text));
+}
+
+int command_service_logs(const struct host_conf *host_conf, struct command_line *line,
+			 struct err *e)
+{
+	AUTO(log_readers_clear)
+	struct log_readers readers = { json_array(), json_object(), json_object() };
+	AUTO_JSON json_t *service = NULL;
+	struct host_choice hosts = { 0 };
+	const struct command_option options[] = {
+		{ "follow", 'f', NULL, "Keep printing the new lines of the current tasks",
+		  .parse = parse_log_option, .dest = readers.options },
+		{ "tail", 'n', "N", "Print only the last N lines of each task (all)",
+		  .parse = parse_log_option, .dest = readers.options },
+		{ "since", 0, "TIME", "Print only lines since a time, or a duration such as 10m",
+		  .parse = parse_log_option, .dest = readers.options },
+		{ "timestamps", 't', NULL, "Print each line's time", .parse = parse_log_option,
+		  .dest = readers.options },
+		{ "", .nested_options = service_hosts_options, .dest = &hosts },
+		{ 0 },
+	};
+	const char *self;
+	int r, status;
+
+	command_parse_args(line, options, "SERVICE",
+			   "Print the logs of a service's tasks on this host, each line after its "
+			   "task and host.");
+	if (line->json)
+		command_exit_usage(line, "--json: logs are text");
+	r = service_hosts_check_identity(host_conf, &hosts, e);
+	if (r == 0)
+		r = service_fetch(host_conf, line->argv[0], &service, e);
+	if (r < 0)
+		return r;
+	status = add_local_tasks(host_conf, service, &readers);
+	if (!hosts.expected_node &&
+	    add_other_hosts(host_conf, service, hosts.is_all, &readers) != COMMAND_OK)
+		status = COMMAND_FAILED;
+	self = hosts.expected_node ? NULL : json_text(service_hosts_find_self(service), "name");
+
+	return run_readers(&readers, self) ? status : COMMAND_FAILED;
+}

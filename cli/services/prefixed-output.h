@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * prefixed-output - run programs side by side, and print each of their lines with its origin
+ *
+ *	TASK@HOST | a line of a task's log
+ *	HOST: any other line from another host
+ *
+ * Control characters other than the tab are escaped.  Another host sends its tasks' lines as
+ * "TASK | …", and its name is added here, so that it cannot speak for a third one.
+ */
+#ifndef SERVICES_PREFIXED_OUTPUT_H
+#define SERVICES_PREFIXED_OUTPUT_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+struct prefixed_program {
+	const json_t *command; /* an array of strings */
+	const char *task;      /* whose log it prints; NULL: it runs heddle on another host */
+	const char *host;      /* NULL: another host's heddle reads the output, and adds the name */
+	bool has_failed;       /* the result */
+};
+
+/*
+ * Run @n @programs without input, until all have ended or nobody reads the output.  Their standard
+ * output and error stay apart.  They get SIGTERM if this process ends.
+ */
+void prefixed_output_run(struct prefixed_program *programs, size_t n);
+
+#endif

@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* service-hosts - see service-hosts.h */
+#include "cli/services/service-hosts.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/services/prefixed-output.h"
+#include "host/base/netd-request.h"
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/shell-word.h"
+#include "lib/cni/cni.h"
+
+#define SSH_VARIABLE "HEDDLE_SSH"
+#define NODE_OPTION  "expect-node"
+
+/* No terminal, and no forwarding of the agent, X11, Kerberos credentials, ports or a tunnel. */
+#define SSH_OPTIONS "-T -a -x -k -o ClearAllForwardings=yes -o Tunnel=no"
+
+/* The login shell need not be a POSIX shell. */
+#define AS_ROOT "sh -c '[ \"$(id -u)\" = 0 ] || set -- sudo -n \"$@\"; exec \"$@\"' sh"
+
+static int parse_host_option(const struct command_option *o, const char *text, struct err *)
+{
+	struct host_choice *choice = o->dest;
+
+	if (o->value_name)
+		choice->expected_node = text;
+	else
+		choice->is_all = true;
+
+	return 0;
+}
+
+const struct command_option service_hosts_options[] = {
+	{ "all-hosts", 0, NULL, "Also run on the service's other hosts, through ssh",
+	  .parse = parse_host_option },
+	{ NODE_OPTION, 0, "CLUSTER:NODE", .parse = parse_host_option },
+	{ 0 },
+};
+
+/* @node_id: NULL for this node.  @ret: "CLUSTER:NODE", for free() */
+static int format_identity(const struct host_conf *host_conf, const char *node_id, char **ret,
+			   struct err *e)
+{
+	AUTO_JSON json_t *status = NULL;
+	const int r =
+		netd_request_send(host_conf, "status", json_object(), NETD_REQUEST_MS, &status, e);
+	const json_t *cluster = json_object_get(status, "cluster");
+
+	if (r < 0)
+		return r;
+	*ret = xasprintf("%s:%s", json_text(cluster, "cluster"),
+			 node_id ?: json_text(cluster, "id"));
+
+	return 0;
+}
+
+int service_hosts_check_identity(const struct host_conf *host_conf,
+				 const struct host_choice *choice, struct err *e)
+{
+	AUTO_FREE char *own = NULL;
+	int r;
+
+	if (!choice->expected_node)
+		return 0;
+	r = format_identity(host_conf, NULL, &own, e);
+	if (r < 0 || strcmp(own, choice->expected_node) == 0)
+		return r;
+	r = err_msg(e, EINVAL, "ssh has reached another machine than the node with that name");
+
+	return err_advise(e, r, ": ",
+			  "give the name a Host entry in ssh's config, with the address from "
+			  "heddle node ls");
+}
+
+static bool has_flag(const json_t *host, const char *key)
+{
+	return json_is_true(json_object_get(host, key));
+}
+
+json_t *service_hosts_select(const json_t *service, unsigned int filter)
+{
+	json_t *ret = json_array(), *host;
+	size_t i;
+
+	json_array_foreach(json_object_get(service, "hosts"), i, host) {
+		unsigned int met = has_flag(host, "alive") ? HOSTS_ALIVE : HOSTS_DEAD;
+
+		if (has_flag(host, "command"))
+			met |= HOSTS_WITH_COMMAND;
+		if (json_integer_value(json_object_get(host, "tasks")) > 0)
+			met |= HOSTS_WITH_TASKS;
+		if (has_flag(host, "old"))
+			met |= HOSTS_WITH_COMMAND | HOSTS_OF_OLD_RELEASE;
+		if (!has_flag(host, "self") && (met & filter) == filter)
+			(void)json_array_append(ret, host);
+	}
+
+	return ret;
+}
+
+const json_t *service_hosts_find_self(const json_t *service)
+{
+	const json_t *host;
+	size_t i;
+
+	json_array_foreach(json_object_get(service, "hosts"), i, host)
+		if (has_flag(host, "self"))
+			return host;
+
+	return NULL;
+}
+
+char *service_hosts_join_names(const json_t *hosts)
+{
+	char *text = NULL;
+	size_t len;
+	FILE *out = xcheck_alloc(open_memstream(&text, &len));
+
+	for (size_t i = 0; i < json_array_size(hosts); i++)
+		fprintf(out, "%s%s", i > 0 ? ", " : "",
+			json_text(json_array_get(hosts, i), "name"));
+	fclose(out);
+
+	return text;
+}
+
+char *service_hosts_list_names(const json_t *service, unsigned int filter)
+{
+	AUTO_JSON json_t *hosts = service_hosts_select(service, filter);
+
+	if (json_array_size(hosts) == 0)
+		return NULL;
+	return service_hosts_join_names(hosts);
+}
+
+/* Return: the text for the remote shell, for free(). */
+static char *format_remote_line(const json_t *words, const char *identity)
+{
+	AUTO_JSON json_t *all = json_deep_copy(words);
+	char *text = NULL;
+	size_t len;
+	FILE *out = xcheck_alloc(open_memstream(&text, &len));
+
+	(void)json_array_insert_new(all, 1, json_sprintf("--" NODE_OPTION "=%s", identity));
+	fputs(AS_ROOT " heddle service", out);
+	for (size_t i = 0; i < json_array_size(all); i++) {
+		AUTO_FREE char *word = shell_word_quote(json_string_value(json_array_get(all, i)));
+
+		fprintf(out, " %s", word);
+	}
+	fclose(out);
+
+	return text;
+}
+
+int service_hosts_build_command(const struct host_conf *host_conf, const json_t *host,
+				const json_t *words, json_t **ret, struct err *e)
+{
+	const char *name = json_text(host, "name"), *ssh = getenv(SSH_VARIABLE);
+	AUTO_FREE char *script =
+		xasprintf("exec %s " SSH_OPTIONS " \"$@\"", ssh && *ssh ? ssh : "ssh");
+	AUTO_FREE char *identity = NULL, *line = NULL;
+	/* ssh reads USER@HOST and URIs, and gives the name to the shell of a ProxyCommand. */
+	int r = cni_validate_id(name, "the node's name", CNI_E_CONFIG, e);
+
+	if (r == 0)
+		r = format_identity(host_conf, json_text(host, "id"), &identity, e);
+	if (r < 0)
+		return r;
+	line = format_remote_line(words, identity);
+	*ret = json_pack("[s, s, o, s, s, s, s]", "sh", "-c", json_string_nocheck(script), "sh",
+			 "--", name, line);
+
+	return 0;
+}
+
+bool service_hosts_run(const struct host_conf *host_conf, const json_t *host, const json_t *words)
+{
+	struct prefixed_program program = { .host = json_text(host, "name") };
+	AUTO_JSON json_t *command = NULL;
+	struct err e = { 0 };
+
+	if (service_hosts_build_command(host_conf, host, words, &command, &e) < 0) {
+		(void)command_error(&e);
+		return false;
+	}
+	program.command = command;
+	prefixed_output_run(&program, 1);
+
+	return !program.has_failed;
+}

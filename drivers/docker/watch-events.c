@@ -74,6 +74,26 @@ static void refresh_all_containers(const struct driver *d)
 		driver_refresh_container(d, container->id, REFRESH_ALL);
 }
 
+/* After a network has got a list, or a prune.  A guard needs the subnets of docker_gwbridge, so that is created if it is missing. */
+static void refresh_spare_guards(const struct driver *d)
+{
+	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
+	AUTO(store_clear) struct store store = { 0 };
+
+	docker_endpoint_list_load(&all);
+	if (all.count == 0 || store_load_skip_bridge_subnet(d->host_conf, &store, NULL) < 0 ||
+	    !changed_lists_apply(&store, &all))
+		return;
+	for (size_t i = 0; i < all.count; i++) {
+		const struct docker_endpoint *endpoint = all.items[i];
+
+		if (endpoint->has_enforced_list && docker_endpoint_expects_spare(endpoint) &&
+		    driver_prepare_gwbridge(d))
+			(void)sandbox_reconcile(d, endpoint->sandbox_key, SANDBOX_JOINING, NULL,
+						NULL);
+	}
+}
+
 /* A health_reporter.inspect.  @ctx: the driver */
 static struct engine_container_list *inspect_containers(const json_t *ids, const void *ctx)
 {
@@ -166,7 +186,7 @@ static void retry_when_due(const struct driver *d, struct retry *retry)
 struct network_sync {
 	int64_t due_ms;			  /* ms */
 	bool has_outdated_docker_network; /* which may become unused */
-	bool are_guards_fresh;		  /* see changed_lists_refresh_guards() */
+	bool are_guards_fresh;		  /* see refresh_spare_guards() */
 };
 
 static void sync_networks(const struct driver *d, struct network_sync *sync)
@@ -246,7 +266,7 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 		/* Watch first, as a network may appear during the sync. */
 		store_watch_conf_dirs(d->host_conf, files);
 		if (!sync.are_guards_fresh)
-			changed_lists_refresh_guards(d);
+			refresh_spare_guards(d);
 		sync.are_guards_fresh = true;
 		if (is_sync_due) {
 			sync_networks(d, &sync);

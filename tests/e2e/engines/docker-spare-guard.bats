@@ -4,7 +4,7 @@
 # Under an allow-list, a spare interface carries nothing even while it is up.  Docker 26 makes no call after the Join of a
 # connect, so the spare stays up for as long as the driver cannot reach dockerd's API.
 #
-# covers: drivers/docker/{spare-guard.c,sandbox.c,endpoint.c,changed-lists.*} tests/stored/docker-sandbox-3.json
+# covers: drivers/docker/{spare-guard.c,sandbox.c,endpoint.c,changed-lists.*,watch-events.c} tests/stored/docker-sandbox-3.json
 
 # shellcheck disable=SC2154 # set by the library
 

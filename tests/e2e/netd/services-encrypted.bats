@@ -172,6 +172,17 @@ has_stalled() { ! "$@" ss -HtniO state established '( sport = 81 or dport = 8081
 	done
 }
 
+# Definitions arrive in the order of their IDs, and this network's is larger than that of most services.
+@test "a host that joins serves a port whose service it learns before the network" {
+	host_start a b
+	cluster_found b
+	heddle b network create --scope swarm -o encrypted vault
+	task vault shop
+	heddle b service create --network vault -p 8080:80 shop
+	cluster_join a b
+	wait_for echoes secret TCP:127.0.0.1:8080 on_host a
+}
+
 # Each datagram is a new flow, and none is sent again.
 # bats test_tags=slow
 @test "a rolling upgrade loses no request, and new tasks are served after a downgrade" {

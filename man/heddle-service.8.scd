@@ -119,8 +119,8 @@ status is 1, but the service exists: remove it and create it again, or start its
 
 # HEALTH
 
-A task gets no connections before it has passed its health check, or while it is unhealthy. If no task is healthy, all unhealthy tasks are
-used, so that a misconfigured check cannot take the service down.
+A task gets no connections before it has passed its health check, or while it is unhealthy. If no task is healthy, those unhealthy tasks are
+used that have passed since their start, or that served before the check was added, so that a mistyped new check cannot take the service down.
 
 By default, the container's own health check counts, if it has one: _HEALTHCHECK_, *--health-cmd* or Compose's _healthcheck_.
 _heddle-docker-sync.service_ reports Docker's results, and _heddle-repair.service_ those of root's Podman. heddle ignores a check that the engine
@@ -189,11 +189,11 @@ restart loops, during which *service ls* and *service ps* may show the task as r
 
 When scaling down, heddle picks the tasks of an earlier command first, and drains them; see DRAIN. It then stops them together, each with its own
 stop signal and stop timeout, and removes them. After an interruption, the next *scale* or rolling update undrains them, except those that you drained yourself.
-If the service was created again on another network, *scale* and a rolling update replace the tasks that are on the former one.
-Otherwise, a task that you have disconnected from the service's network still counts: scaling up keeps it, and scaling down removes it first.
+A task that you have disconnected from the service's network still counts: scaling up keeps it, and scaling down removes it first.
 
 *service rm* stops and removes all tasks that heddle started on this host. On other hosts they keep running, until you run *service rm* or
-*service scale* _SERVICE_*=0* there too.
+*service scale* _SERVICE_*=0* there too. They are no tasks of a later service of that name, for which *scale* and *create* replace them. The name of
+a *dnsrr* service resolves to them only if it has no other task.
 
 *-t*, *--timeout* _SECONDS_
 	When scaling down, wait this long in total for connections to close, before the tasks are stopped anyway. The time to stop them is not
@@ -208,13 +208,16 @@ Otherwise, a task that you have disconnected from the service's network still co
 total of all tasks that are not draining. Tasks on a dead host count towards the total, and are listed as _Lost_, until the host returns
 or is forgotten. If this host runs fewer tasks than *service scale* last asked of it, *service ls* says so on standard error.
 
+*service ps* shows the image of each task of Docker and of root's Podman, within seconds of its start. *service ls* and *heddle doctor* warn if a
+service's tasks run different images. One name with different IDs on different hosts is only a note, since that is normal across architectures.
+
 *-f*, *--filter* _KEY=VALUE_
 	Keys for *ls*: _id_, _label_, _mode_, _name_. Keys for *ps*: _desired-state_ (running or shutdown), _id_, _name_, _node_.
 
 *--format* _FORMAT_
 	*json*, *table TEMPLATE*, or a template; see FORMATS in *heddle-network*(8). *ls* has the fields _ID_, _Name_, _Mode_, _Replicas_,
-	_Network_, _Ports_, _EndpointMode_ and _Labels_. *ps* has _ID_, _Name_, _Node_, _DesiredState_, _CurrentState_, _Address_, _Service_
-	and _Health_ (starting, healthy or unhealthy).
+	_Network_, _Ports_, _EndpointMode_ and _Labels_. *ps* has _ID_, _Name_, _Node_, _DesiredState_, _CurrentState_, _Address_, _Service_,
+	_Health_ (starting, healthy or unhealthy), _Image_ and _ImageID_.
 
 *--no-resolve*
 	For *ps*. Accepted for Docker compatibility; has no effect.

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/services/host-engine.h"
+#include "host/base/netd-request.h"
 #include "host/base/paths.h"
 #include "host/health/saved-commands.h"
 #include "lib/base/cleanup.h"
@@ -218,6 +219,18 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 	(void)saved_commands_report(set->host_conf);
 
 	return r;
+}
+
+bool replica_set_is_of_removed_service(const struct replica_set *set, const char *id)
+{
+	const char *file = strrchr(set->path, '/') + 1;
+	struct err e = { 0 };
+
+	return strncmp(file, id, strlen(id)) != 0 &&
+	       netd_request_send(set->host_conf, "service.inspect",
+				 json_pack("{s:s%}", "name", file, strcspn(file, ".")),
+				 NETD_REQUEST_MS, NULL, &e) < 0 &&
+	       e.cni_code == CNI_E_UNKNOWN;
 }
 
 bool replica_set_has_moved(const struct replica_set *set)

@@ -78,6 +78,9 @@ int replica_set_use_command(struct replica_set *set, const json_t *service, cons
 /* Return: the name of a task in "update", borrowed; or NULL. */
 const char *replica_set_get_progress(const struct replica_set *set, const char *key);
 
+/* Whether the file, which was opened for the service with this @id, is that of a removed namesake. */
+bool replica_set_is_of_removed_service(const struct replica_set *set, const char *id);
+
 /* Whether the service is on another network than the stored one. */
 bool replica_set_has_moved(const struct replica_set *set);
 

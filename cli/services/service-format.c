@@ -145,6 +145,8 @@ static json_t *format_task_state(const json_t *task, bool draining)
 		return json_string("Running (unreachable from this node)");
 	if (draining || !*health)
 		return json_string(draining ? "Draining" : "Running");
+	if (json_is_true(json_object_get(task, "neverHealthy")))
+		return json_string("Running (unhealthy, has never passed)");
 	if (strcmp(health, "starting") == 0)
 		return json_sprintf("Running (health: %s)", health);
 
@@ -157,11 +159,13 @@ json_t *service_format_task(const json_t *service, const json_t *task)
 	const char *name = json_text(task, "name");
 	const char *container = json_text(task, "container");
 
-	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:s, s:O}", "ID", container, "Name",
-			 *name ? name : container, "Service", json_text(service, "name"), "Node",
-			 json_text(task, "node"), "DesiredState", draining ? "Shutdown" : "Running",
-			 "CurrentState", format_task_state(task, draining), "Health",
-			 json_text(task, "health"), "Address", json_object_get(task, "ips"));
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:s, s:O, s:s, s:s}", "ID", container,
+			 "Name", *name ? name : container, "Service", json_text(service, "name"),
+			 "Node", json_text(task, "node"), "DesiredState",
+			 draining ? "Shutdown" : "Running", "CurrentState",
+			 format_task_state(task, draining), "Health", json_text(task, "health"),
+			 "Address", json_object_get(task, "ips"), "Image", json_text(task, "image"),
+			 "ImageID", json_text(task, "imageID"));
 }
 
 json_t *service_format_tasks(const json_t *service)

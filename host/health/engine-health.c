@@ -71,11 +71,11 @@ bool engine_health_has_timers(void)
 
 /* ---- reporting ------------------------------------------------------------- */
 
-/* @results: {ID: status}, or NULL.  Return: netd's response; NULL if there is none. */
-static json_t *exchange_with_netd(const struct health_reporter *h, json_t *results)
+/* @results: {ID: status}, @images: {ID: image}; or NULL.  Return: netd's response; NULL if there is none. */
+static json_t *exchange_with_netd(const struct health_reporter *h, json_t *results, json_t *images)
 {
-	AUTO_JSON json_t *params =
-		json_pack("{s:s, s:O*}", "engine", h->engine, "results", results);
+	AUTO_JSON json_t *params = json_pack("{s:s, s:O*, s:O*}", "engine", h->engine, "results",
+					     results, "images", images);
 	json_t *response = NULL;
 	struct err e = { 0 };
 
@@ -86,17 +86,20 @@ static json_t *exchange_with_netd(const struct health_reporter *h, json_t *resul
 }
 
 /*
- * Make @h->history_by_container_id those of @netd_statuses, which is {ID: status in netd}.  Return: the IDs of
- * those that are due, as a new array.
+ * Make @h->history_by_container_id those of netd's @list.  Return: the IDs of those that are due, as a
+ * new array.
  */
-static json_t *select_due_containers(struct health_reporter *h, json_t *netd_statuses,
+static json_t *select_due_containers(struct health_reporter *h, const json_t *list,
 				     const char *changed_id)
 {
 	AUTO_JSON json_t *before = MOVE_PTR(h->history_by_container_id);
+	json_t *netd_statuses = json_object_get(list, "containers");
+	json_t *lacking = json_object_get(list, "lackImage");
 	json_t *ids = json_array(), *status;
 	const char *id;
 
 	h->history_by_container_id = json_object();
+	(void)json_object_update_missing(netd_statuses, lacking);
 	json_object_foreach(netd_statuses, id, status) {
 		json_t *history;
 
@@ -107,6 +110,8 @@ static json_t *select_due_containers(struct health_reporter *h, json_t *netd_sta
 		/* netd has another status if the container or netd has started again. */
 		if (!json_equal(status, json_object_get(history, "status")) ||
 		    clock_ms() >= json_integer_value(json_object_get(history, "due")) ||
+		    (json_object_get(lacking, id) &&
+		     !json_is_true(json_object_get(history, "failed"))) ||
 		    (changed_id && strcmp(id, changed_id) == 0))
 			(void)json_array_append_new(ids, json_string(id));
 	}
@@ -147,13 +152,23 @@ static json_t *update_history(const struct health_reporter *h,
 	return json_object_get(history, "status");
 }
 
+/* Return: a new object, which is empty for another engine's @container, NULL. */
+static json_t *describe_image(const struct engine_container *container)
+{
+	const char *digest = container ? strchr(container->image_id, ':') : NULL;
+
+	if (!container)
+		return json_object();
+	return json_pack("{s:s, s:s}", "name", container->image, "id",
+			 digest ? digest + 1 : container->image_id);
+}
+
 int health_reporter_run(struct health_reporter *h, const char *changed_id)
 {
-	AUTO_JSON json_t *list = exchange_with_netd(h, NULL);
-	AUTO_JSON json_t *ids =
-		select_due_containers(h, json_object_get(list, "containers"), changed_id);
+	AUTO_JSON json_t *list = exchange_with_netd(h, NULL, NULL);
+	AUTO_JSON json_t *ids = select_due_containers(h, list, changed_id);
 	AUTO(engine_container_list_freep) struct engine_container_list *inspections = NULL;
-	AUTO_JSON json_t *results = json_object();
+	AUTO_JSON json_t *results = json_object(), *images = json_object();
 	const json_t *item;
 	int64_t wait_ms = LIST_MS;
 	const char *id;
@@ -162,13 +177,16 @@ int health_reporter_run(struct health_reporter *h, const char *changed_id)
 	if (json_array_size(ids) > 0)
 		inspections = h->inspect(ids, h->ctx);
 	json_array_foreach(ids, i, item) {
-		json_t *status = update_history(h, inspections, json_string_value(item));
+		const struct engine_container *container;
 
-		if (status)
-			(void)json_object_set(results, json_string_value(item), status);
+		id = json_string_value(item);
+		container = engine_container_list_find(inspections, id);
+		(void)json_object_set(results, id, update_history(h, inspections, id));
+		if (container || (inspections && h->gets_other_engines_ids))
+			(void)json_object_set_new(images, id, describe_image(container));
 	}
 	if (json_object_size(results) > 0)
-		json_decref(exchange_with_netd(h, results));
+		json_decref(exchange_with_netd(h, results, images));
 	json_object_foreach(h->history_by_container_id, id, item)
 		wait_ms =
 			MIN(wait_ms, json_integer_value(json_object_get(item, "due")) - clock_ms());

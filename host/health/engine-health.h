@@ -6,6 +6,7 @@
  * their own (netd/networks/engine-health.h).  Each is inspected about as often as its engine checks
  * it.  `heddle-docker --watch` does this for Docker, and `heddle repair --watch` for Podman,
  * both only while the host has a network that can have services.
+ * Any other task is inspected once, for its image.
  *
  * A status is "starting", "healthy", "unhealthy", or "none" for a container without a check, with
  * one that the engine does not run, or that cannot be inspected twice in a row.

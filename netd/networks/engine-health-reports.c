@@ -3,6 +3,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "netd/networks/engine-health.h"
 #include "netd/networks/private.h"
 
@@ -58,7 +59,7 @@ void engine_health_publish(struct endpoint *ep, enum endpoint_health health)
 	if (updated.health_bits_per_name != ep->info.health_bits_per_name) {
 		log_info("container %.12s: the status of its engine's health check is now %s",
 			 endpoints_get_id(ep), status_names[health]);
-		if (endpoints_set_health(ep, updated.health_bits_per_name, &e) < 0)
+		if (endpoints_update_lazily(ep, &updated, &e) < 0)
 			log_warning("container %.12s: %s", endpoints_get_id(ep), e.msg);
 	}
 	engine_health_renew(ep);
@@ -78,10 +79,32 @@ static void on_expiry_timer(struct ev_loop *loop, ev_timer *timer, int)
 		ev_timer_stop(loop, timer);
 }
 
+/* @image: the watcher's report on the container, or NULL.  Return: whether it is a task that awaits one. */
+static bool record_image(struct endpoint *ep, const json_t *image)
+{
+	const struct networks_watcher *w = &ep->nets->service_callbacks;
+	struct endpoint_info updated;
+	bool is_task = false;
+
+	for (size_t i = 0; !ep->info.is_image_reported && i < ep->info.n_names; i++)
+		is_task |= w->has_service &&
+			   w->has_service(w->ctx, &ep->network->id, ep->info.names[i]);
+	if (!is_task || !image)
+		return is_task;
+	ep->info.is_image_reported = true;
+	updated = ep->info;
+	endpoint_set_image(&updated, json_text(image, "name"), json_text(image, "id"));
+	/* If the table of rows is full, the task works without. */
+	(void)endpoints_update_lazily(ep, &updated, NULL);
+
+	return false;
+}
+
 /* Apply the results in @params, and reply with the engine's containers whose results count. */
 static void handle_endpoint_health(void *ctx, struct control_call *call, const struct jnode *params)
 {
-	AUTO_JSON json_t *containers = json_object();
+	AUTO_JSON json_t *containers = json_object(), *lacking = json_object();
+	const json_t *images = json_object_get(params->json, "images");
 	struct networks *nets = ctx;
 	const char *engine = "";
 	struct jnode results;
@@ -100,7 +123,11 @@ static void handle_endpoint_health(void *ctx, struct control_call *call, const s
 		const char *id = endpoints_get_id(ep);
 		enum endpoint_health health = ENDPOINT_UNCHECKED;
 
-		if (!name || strcmp(guess_engine(&ep->info), engine) != 0)
+		if (strcmp(guess_engine(&ep->info), engine) != 0)
+			continue;
+		if (record_image(ep, json_object_get(images, id)))
+			(void)json_object_set_new(lacking, id, json_string(status_names[health]));
+		if (!name)
 			continue;
 		if (has_results) {
 			r = engine_health_read(&results, id, &health, &e);
@@ -116,7 +143,8 @@ static void handle_endpoint_health(void *ctx, struct control_call *call, const s
 	if (r < 0)
 		control_reply_error(call, &e);
 	else
-		control_reply(call, json_pack("{s:O}", "containers", containers));
+		control_reply(call, json_pack("{s:O, s:O}", "containers", containers, "lackImage",
+					      lacking));
 }
 
 void engine_health_init(struct networks *nets)

@@ -6,10 +6,10 @@
  *	0, 1	healthy; healthy and draining
  *	2, 3	the same, while its node is suspect, or this node cannot reach it
  *	4 to 7	the same four, for unhealthy tasks
- *	none	the task has not passed a check yet, or its node is dead
+ *	none	the task has not passed a check yet, even if it is unhealthy by now; or its node is dead
  *
  * New connections go to the tasks with the lowest rank.  So a service fails open if all its nodes
- * are suspect, as seen from a partitioned node, or if all its tasks fail a misconfigured check.
+ * are suspect, as seen from a partitioned node, or if tasks that have served fail a new check.
  */
 #ifndef NETD_SERVICES_BACKEND_RANK_H
 #define NETD_SERVICES_BACKEND_RANK_H

@@ -298,7 +298,7 @@ static void add_service_from_definition(struct services *svcs, const struct defi
 	service_index_add(s);
 	log_info("service %s is defined", s->name);
 	service_claim_ports(s, s->settings.n_ports);
-	networks_mark_dns_names_dirty(svcs->nets, &s->def.network);
+	services_mark_name_dirty(svcs, s->name);
 	if (svcs->saw_edit_of_unknown_service)
 		apply_all_service_edits(svcs);
 }
@@ -338,17 +338,15 @@ void services_on_definition_removed(struct services *svcs, const struct definiti
 {
 	struct service *s = def->kind == DEFINITION_SERVICE ? service_find_by_id(svcs, &def->id)
 							    : NULL;
-	struct network_id network;
 
 	if (!s)
 		return;
 	log_info("service %s was removed", s->name);
-	network = s->def.network;
 	health_reset_service_tasks(s);
 	service_remove_from_lb(s);
 	networks_release_vips(svcs->nets, s->def.vips, s->def.n_vips);
+	services_mark_name_dirty(svcs, s->name);
 	free_service(s);
-	networks_mark_dns_names_dirty(svcs->nets, &network);
 }
 
 void services_on_name_conflict(struct services *svcs, const struct definition *def)

@@ -103,6 +103,16 @@ bool service_is_older(const struct service *a, const struct service *b)
 	return memcmp(a->id.bytes, b->id.bytes, DEFINITION_ID_LEN) < 0;
 }
 
+void services_mark_name_dirty(struct services *svcs, const char *name)
+{
+	for (struct service *s = svcs->services; s; s = s->next) {
+		if (strcasecmp(s->name, name) != 0)
+			continue;
+		service_mark_dirty(s);
+		networks_mark_dns_names_dirty(svcs->nets, &s->def.network);
+	}
+}
+
 void service_index_add(struct service *s)
 {
 	hash_table_add(&s->svcs->by_name, &s->by_name, hash_service_name(&s->def.network, s->name));

@@ -5,9 +5,10 @@
  *	services.c	cluster events, metrics, and the DNS names of services
  *	methods.c	service.* on the control socket
  *	port-conflict.c	service ports that a container or process uses on a node
- *	saved-commands.c	which nodes have a command that starts a service's tasks
+ *	task-summary.c	a service's images and hosts, and the gauge of its tasks
  *	definitions.c	the services, from their definitions: names, ports and changes
  *	backend-tasks.c		each service's containers; programs the load balancer
+ *	saved-commands.c	which nodes have a command that starts a service's tasks
  *	former-tasks.c	connections to containers that are no tasks any more
  *	backend-rank.c	which tasks get connections, and the hold-down of suspect nodes
  *	health.c	schedules health checks of this node's tasks
@@ -42,6 +43,7 @@
 #include "netd/model/service-def.h"
 #include "netd/node/daemon-context.h"
 #include "netd/loop/deferred-call.h"
+#include "netd/loop/metrics.h"
 #include "netd/cluster/cluster.h"
 #include "netd/networks/networks.h"
 #include "overlay/rows/endpoint-row.h"
@@ -61,6 +63,8 @@ struct task {
 	bool draining;				 /* gets no new connection */
 	bool stopping;				 /* and loses its UDP flows */
 	enum endpoint_health health;
+	bool was_never_healthy;		  /* and is unhealthy */
+	char name[ENDPOINT_NAME_MAX + 1]; /* the container's own; may be "" */
 	/* only for a local task of a service with a check; else NULL */
 	struct health *health_check;
 };
@@ -136,6 +140,8 @@ struct services {
 const char *service_id_str(const struct definition_id *id, char ret[DEFINITION_ID_TEXT]);
 /* Mark a service as changed: it is sent to the load balancer before the event loop sleeps. */
 void service_mark_dirty(struct service *s);
+/* Mark the services with this name, in any case, as dirty, and their DNS names too. */
+void services_mark_name_dirty(struct services *svcs, const char *name);
 /* Add a service to the name and ID indexes. */
 void service_index_add(struct service *s);
 struct service *service_find_by_id(const struct services *svcs, const struct definition_id *id);
@@ -203,7 +209,7 @@ bool task_node_is_live(const struct task *t);
 bool task_is_healthy(const struct task *t);
 /*
  * Return: the tasks in an order that is the same on all nodes, for free().  Tasks on dead nodes are
- * included, those on nodes that have left are not.
+ * included; those on nodes that have left, and those of a removed service, are not.
  */
 const struct task **tasks_of_service_sorted(const struct service *s, size_t *ret_n);
 
@@ -254,8 +260,24 @@ void health_stop_task_checks(struct task *t);
 
 /* The method service.commands.  @ctx: struct services */
 void saved_commands_handle_report(void *ctx, struct control_call *call, const struct jnode *params);
+/* Whether a node has a command for @s, or for another existing service with its name. */
+bool saved_commands_exist(const struct service *s, const struct node_id *node);
+/* Whether heddle has started the container with this own @name for a removed namesake of @s. */
+bool saved_commands_is_leftover(const struct service *s, const struct node_id *node,
+				const char *name);
+/* Mark the services that a changed row of the cluster's network concerns as dirty. */
+void saved_commands_on_row_changed(struct services *svcs, const struct row *row);
+/* Append to @list one sentence for each container that a removed namesake of @s has left running. */
+void saved_commands_describe_leftovers(const struct service *s, json_t *list);
+
+/* ---- task-summary.c -------------------------------------------------------- */
+
 /* Return: a new array of the nodes with a task or a command, as "hosts" of service.inspect. */
-json_t *saved_commands_list_hosts(const struct service *s);
+json_t *task_summary_list_hosts(const struct service *s);
+/* Return: a new array, as "images" of service.list.  @tasks: as in service.inspect */
+json_t *task_summary_list_images(const json_t *tasks);
+/* A collector of metrics.  @ctx: struct services */
+void task_summary_write_metrics(void *ctx, struct metrics_page *page);
 
 /* ---- methods.c, port-conflict.c --------------------------------------------- */
 

@@ -13,11 +13,11 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/network/feature-bits.h"
-#include "netd/model/id-format.h"
 #include "netd/services/private.h"
 #include "overlay/members/member-profile.h"
 
@@ -74,14 +74,15 @@ static bool parse_row(const struct row *row, struct command_value *ret)
 }
 
 /* Find a node's command for any service with the name of @s.  A downgrade leaves stale rows. */
-static bool find_command(const struct service *s, const struct member *m, struct command_value *ret)
+static bool find_command(const struct service *s, const struct node_id *node,
+			 struct command_value *ret)
 {
+	const struct member *m = cluster_find_member(s->svcs->cluster, node);
 	const struct command_key key = make_key(s->name);
 
 	return m && (m->profile->features & FEATURE_SAVED_COMMANDS) &&
-	       parse_row(rows_find(cluster_gossip_rows(s->svcs->cluster), &cluster_wide,
-				   &m->profile->id, ROW_SERVICE, (const uint8_t *)&key,
-				   sizeof(key)),
+	       parse_row(rows_find(cluster_gossip_rows(s->svcs->cluster), &cluster_wide, node,
+				   ROW_SERVICE, (const uint8_t *)&key, sizeof(key)),
 			 ret);
 }
 
@@ -180,50 +181,51 @@ void saved_commands_handle_report(void *ctx, struct control_call *call, const st
 
 /* ---- all nodes' rows ------------------------------------------------------- */
 
-/* Return: a new entry of "hosts"; NULL if the node has neither a command nor a task. */
-static json_t *host_to_json(const struct service *s, const struct member *m,
-			    const struct task *const *tasks, size_t n_tasks)
+bool saved_commands_exist(const struct service *s, const struct node_id *node)
 {
-	const struct node_id *node = &m->profile->id;
 	struct command_value value;
-	const bool has_command = find_command(s, m, &value) &&
-				 service_find_by_id(s->svcs, &value.service);
-	char id[NODE_ID_TEXT];
-	int n = 0;
 
-	for (size_t i = 0; i < n_tasks; i++)
-		n += node_id_equal(&tasks[i]->node, node);
-	if (n == 0 && !has_command)
-		return NULL;
-
-	return json_pack("{s:s, s:s, s:b, s:b, s:b, s:b, s:i}", "id", node_id_text(node, id),
-			 "name", m->profile->name, "self",
-			 cluster_is_local_node(s->svcs->cluster, node), "alive",
-			 m->state <= MEMBER_SUSPECT, "command", has_command, "old",
-			 !(m->profile->features & FEATURE_SAVED_COMMANDS), "tasks", n);
+	return find_command(s, node, &value) && service_find_by_id(s->svcs, &value.service);
 }
 
-json_t *saved_commands_list_hosts(const struct service *s)
+bool saved_commands_is_leftover(const struct service *s, const struct node_id *node,
+				const char *name)
 {
-	const struct members *members = gossip_members(cluster_gossip(s->svcs->cluster));
-	size_t n_tasks;
-	AUTO_FREE const struct task **tasks = tasks_of_service_sorted(s, &n_tasks);
-	json_t *list = json_array();
+	char word[ENDPOINT_NAME_MAX + sizeof("  ")];
+	struct command_value value;
+	size_t len;
 
-	for (uint32_t i = 0; i < members_slot_count(members); i++) {
-		const struct member *m = members_at(members, i);
-		size_t at = json_array_size(list);
-		json_t *host;
+	if (!*name || !find_command(s, node, &value) || service_find_by_id(s->svcs, &value.service))
+		return false;
+	len = strcspn(value.names, " ");
+	snprintf(word, sizeof(word), " %s ", name);
 
-		if (!m->profile || m->state == MEMBER_LEFT)
-			continue;
-		host = host_to_json(s, m, tasks, n_tasks);
-		while (host && at > 0 &&
-		       strcmp(json_text(json_array_get(list, at - 1), "name"), m->profile->name) >
-			       0)
-			at--;
-		(void)json_array_insert_new(list, at, host);
-	}
+	return strstr(value.names, word) ||
+	       (strncmp(name, value.names, len) == 0 && name[len] == '.' &&
+		decimal_parse(name + len + 1, 1, INT32_MAX) > 0);
+}
 
-	return list;
+void saved_commands_on_row_changed(struct services *svcs, const struct row *row)
+{
+	struct command_value value;
+
+	if (!parse_row(row, &value))
+		return;
+	value.names[strcspn(value.names, " ")] = '\0';
+	services_mark_name_dirty(svcs, value.names);
+}
+
+void saved_commands_describe_leftovers(const struct service *s, json_t *list)
+{
+	for (const struct task *t = s->tasks; t; t = t->next)
+		if (saved_commands_is_leftover(s, &t->node, t->name))
+			(void)json_array_append_new(
+				list,
+				json_sprintf(
+					"node %s: %s was started for a removed service of this "
+					"name, and is no task; `heddle service scale %s=0` "
+					"there removes it",
+					cluster_find_member(s->svcs->cluster, &t->node)
+						->profile->name,
+					t->name, s->name));
 }

@@ -50,8 +50,35 @@ void endpoint_set_health(struct endpoint_info *info, const char *name, enum endp
 
 	if (i == info->n_names)
 		return;
+	if (health != ENDPOINT_UNHEALTHY)
+		info->never_healthy_per_name &= (uint16_t) ~(1u << i);
+	else if (endpoint_health(info, name) == ENDPOINT_STARTING)
+		info->never_healthy_per_name |= (uint16_t)(1u << i);
 	info->health_bits_per_name &= ~(HEALTH_MASK << i * HEALTH_BITS);
 	info->health_bits_per_name |= (uint32_t)health << i * HEALTH_BITS;
+}
+
+bool endpoint_was_never_healthy(const struct endpoint_info *info, const char *name)
+{
+	return endpoint_health(info, name) == ENDPOINT_UNHEALTHY &&
+	       (info->never_healthy_per_name >> find_endpoint_name_index(info, name) & 1);
+}
+
+/* ---- image ----------------------------------------------------------------- */
+
+static const char *keep_if_printable(const char *text)
+{
+	for (const char *c = text; *c; c++)
+		if (*c <= ' ' || *c > '~')
+			return "";
+
+	return text;
+}
+
+void endpoint_set_image(struct endpoint_info *info, const char *name, const char *id)
+{
+	snprintf(info->image, sizeof(info->image), "%s", keep_if_printable(name));
+	snprintf(info->image_id, sizeof(info->image_id), "%s", keep_if_printable(id));
 }
 
 /* ---- encoding -------------------------------------------------------------- */
@@ -105,6 +132,9 @@ size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VAL
 	m.draining = info->draining;
 	m.stopping = info->stopping;
 	m.health = info->health_bits_per_name;
+	m.never_healthy = info->never_healthy_per_name;
+	memcpy(m.image, info->image, sizeof(info->image));
+	memcpy(m.image_id, info->image_id, sizeof(info->image_id));
 	for (size_t i = 0; i < info->n_wireguard_keys; i++) {
 		endpoint_Tunnel *to = &m.tunnel[m.tunnel_count++];
 
@@ -112,6 +142,10 @@ size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VAL
 		to->port = info->wireguard_keys[i].port;
 		to->slot = info->wireguard_keys[i].wg_device_number;
 	}
+	len = encode_endpoint_protobuf(&m, ret);
+	if (len > 0)
+		return len;
+	m.image[0] = m.image_id[0] = '\0';
 	len = encode_endpoint_protobuf(&m, ret);
 	if (len > 0)
 		return len;
@@ -123,7 +157,7 @@ size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VAL
 	len = encode_endpoint_protobuf(&m, ret);
 	if (len > 0)
 		return len;
-	m.health = 0;
+	m.health = m.never_healthy = 0;
 
 	return encode_endpoint_protobuf(&m, ret);
 }
@@ -175,6 +209,8 @@ bool endpoint_decode_row(const struct row *row, struct endpoint_info *ret)
 	info.draining = m.draining;
 	info.stopping = m.draining && m.stopping;
 	info.health_bits_per_name = m.health;
+	info.never_healthy_per_name = (uint16_t)m.never_healthy;
+	endpoint_set_image(&info, m.image, m.image_id);
 	*ret = info;
 
 	return true;

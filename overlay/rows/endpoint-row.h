@@ -10,14 +10,15 @@
 
 #include "overlay/rows/row.h"
 
-#define ENDPOINT_IPS	  4
-#define ENDPOINT_NAMES	  16
-#define ENDPOINT_ALIASES  (ENDPOINT_NAMES - 1) /* besides the container's own name */
-#define ENDPOINT_SHORT_ID 12  /* length of a container's short ID, which is also a name */
-#define ENDPOINT_NAME_MAX 63  /* one DNS label */
-#define ENDPOINT_ID_MAX	  128 /* characters of a container's ID; listings cut longer ones */
-#define ENDPOINT_IFNAME	  16
-#define ENDPOINT_TUNNELS  2
+#define ENDPOINT_IPS	   4
+#define ENDPOINT_NAMES	   16
+#define ENDPOINT_ALIASES   (ENDPOINT_NAMES - 1) /* besides the container's own name */
+#define ENDPOINT_SHORT_ID  12  /* length of a container's short ID, which is also a name */
+#define ENDPOINT_NAME_MAX  63  /* one DNS label */
+#define ENDPOINT_ID_MAX	   128 /* characters of a container's ID; listings cut longer ones */
+#define ENDPOINT_IFNAME	   16
+#define ENDPOINT_TUNNELS   2
+#define ENDPOINT_IMAGE_MAX 159 /* characters of an image's name; longer ones are cut */
 
 /* A WireGuard interface of a node. */
 struct endpoint_tunnel {
@@ -51,6 +52,10 @@ struct endpoint_info {
 	bool draining;		       /* gets no new connections as a service backend */
 	bool stopping;		       /* only if @draining: its UDP flows move to other backends */
 	uint32_t health_bits_per_name; /* endpoint_health() */
+	uint16_t never_healthy_per_name; /* endpoint_was_never_healthy() */
+	/* Only of a service's task, once its engine's watcher has reported it; otherwise "". */
+	char image[ENDPOINT_IMAGE_MAX + 1], image_id[ENDPOINT_SHORT_ID + 1];
+	bool is_image_reported; /* even if as unknown; not in the row */
 	/*
 	 * Only for a node's own address in an encrypted network.  During key rotation the new one
 	 * is first.
@@ -73,9 +78,15 @@ static inline const char *endpoint_get_id(const struct endpoint_info *info)
 enum endpoint_health endpoint_health(const struct endpoint_info *info, const char *name);
 void endpoint_set_health(struct endpoint_info *info, const char *name, enum endpoint_health health);
 
+/* Whether the health for @name has gone from starting to unhealthy, and stayed so. */
+bool endpoint_was_never_healthy(const struct endpoint_info *info, const char *name);
+
+/* Set the image.  A text with anything but printable ASCII counts as unknown. */
+void endpoint_set_image(struct endpoint_info *info, const char *name, const char *id);
+
 /*
- * Encode @info as a row value.  If it does not fit, @info->stopping is omitted, then the engine's ID,
- * and then the health, so that the container counts as unchecked.
+ * Encode @info as a row value.  If it does not fit, the image is omitted, then @info->stopping, then
+ * the engine's ID, and then the health, so that the container counts as unchecked.
  *
  * Return: the length, or 0 if it still exceeds ROW_VALUE_MAX, which takes many or long names.
  */

@@ -578,7 +578,7 @@ named_task_is_managed() {
 }
 
 # bats test_tags=slow
-@test "tasks follow their service to another network, and those of a previous engine are still removed" {
+@test "a service on another network replaces the tasks of its removed namesake, and those of a previous engine are still removed" {
 	need_dockerd
 	need_podman5
 	ENGINE=docker
@@ -600,10 +600,11 @@ named_task_is_managed() {
 	docker a tag spare bb
 	service a scale shop=1
 	wait_for answers_are one
-	[[ $(containers a) == shop.2 ]]
+	[[ $(containers a) == shop.1 ]]
 	move_to web
-	service a update shop -- docker run bb sh -c "$(server one)"
-	answers_are one
+	fails_with 'service scale shop=1 -- COMMAND' service a update shop -- docker run bb sh -c "$(server one)"
+	service a create --update --network web -p 8080:80 shop -- docker run bb sh -c "$(server one)"
+	wait_for answers_are one
 	[[ $(containers a) == shop.1 ]]
 
 	[[ $(service a scale shop=1 -- env docker run bb 2>&1) != *'previous engine'* ]]

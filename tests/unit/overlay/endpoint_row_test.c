@@ -138,6 +138,15 @@ static void each_name_has_a_health_of_its_own(void **state)
 			    endpoint_encode_row(&said, value) < ROW_VALUE_MAX)
 				memcpy(said.names[i] + len, "x", 2);
 		}
+	said.names[0][strlen(said.names[0]) - 4] = '\0';
+	said.health_bits_per_name = ENDPOINT_HEALTHY;
+	endpoint_set_image(&said, "shop:2", "0123456789abcdef");
+	row = row_of(&said);
+	assert_true(endpoint_decode_row(row, &t));
+	free(row);
+	assert_int_equal(t.health_bits_per_name, ENDPOINT_HEALTHY);
+	assert_string_equal(t.image, "");
+
 	said.health_bits_per_name = UINT32_MAX;
 	said.stopping = true;
 	row = row_of(&said);

@@ -1,0 +1,43 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Which unhealthy tasks a service falls back on, and the gauge of its tasks.
+#
+# covers: netd/services/{backend-*,health.c,task-summary.c} overlay/rows/endpoint-row.*
+
+load ../../lib/cluster
+
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
+
+answers() { [[ $(on_host "$1" socat -T 30 - TCP:127.0.0.1:8080,connect-timeout=30 </dev/null) == one ]]; }
+has_task() { [[ $(netd_metric "$1" "heddle_netd_tasks{service=\"db\",state=\"$2\"}") == 1 ]]; }
+
+@test "a task that has never passed its check gets no clients; one that has served outlasts a wrong check" {
+	cluster_start a b
+	heddle a network create --driver overlay web
+	network_everywhere web a b
+	heddle a service create --network web -p 8080:80 --health-tcp 81 --health-interval 100ms --health-retries 1 db
+	container_new a one
+	container_serve a one "SYSTEM:echo one"
+	heddle a attach --network web --alias db one
+	wait_for has_task b unhealthy
+	settle a b
+	not answers a
+	not answers b
+	not has_task b running
+	[[ $(heddle b why 127.0.0.1:8080) == *'none of its tasks has passed its health check'* ]]
+	netd_kill a
+	netd_start a
+	settle a b
+	[[ $(heddle b service ps db) == *'has never passed'* ]]
+	not answers b
+
+	heddle a service update --no-healthcheck db
+	wait_for answers b
+	heddle a service update --health-tcp 82 --health-interval 100ms --health-retries 1 db
+	wait_for has_task b unhealthy
+	settle a b
+	answers a
+	answers b
+}

@@ -77,7 +77,8 @@ start_on() {
 
 	capture service a logs shop
 	[[ $status == 0 && $out == $'shop.2@a | version\t2\\e[2J' && $errout == *'tasks on b are left out'*'shop.2@a | ready' ]] || fail "$out $errout"
-	[[ $(service a logs --all-hosts --tail 5 --since 1h shop 2>/dev/null | sort | cut -f 1 | xargs) == 'shop.2@a | version shop.2@b | version' ]]
+	capture service a logs --all-hosts --tail 5 --since 1h shop
+	[[ $status == 0 && $(sort <<<"$out" | cut -f 1 | xargs) == 'shop.2@a | version shop.2@b | version' ]] || fail "$out $errout"
 	# The reader's end also ends the programs that follow.
 	[[ $(service a logs --all-hosts -ft shop 2>&1 | head -n 4 | grep -c ' | 20.*Z ') == 4 ]]
 	fails_with 'touch /run/made' service a logs --all-hosts --since "'; touch /run/made; '" shop

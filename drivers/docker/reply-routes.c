@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * reply-routes - a container with a LAN address replies through the network of the request; see sandbox.h
+ * reply-routes - a container on a LAN or an overlay replies through the network of the request; see sandbox.h
  *
- * Each interface that has a gateway but not the default route gets a table with that gateway:
+ * Clients from other subnets reach a LAN address directly, and an overlay's by a service's published port.
+ * An interface that has a gateway but not the default route gets a table with that gateway:
  *
  *	32763:	from 10.48.0.2 to 192.0.2.0/24 lookup 104000002		(lan-reply-routing.h)
  *	32764:	from all fwmark 0x68 lookup main suppress_prefixlength 0
@@ -20,8 +21,10 @@
 #include "lib/firewall/ports/udp-reply-source.h"
 #include "lib/interface/iface.h"
 #include "lib/interface/lan-reply-routing.h"
+#include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "lib/kernel/sysctl.h"
 #include "drivers/docker/sandbox.h"
 
 /* The last ones before the main table's rule, so that those of a VPN client come first. */
@@ -29,14 +32,22 @@
 #define MAIN_PRIORITY  32764
 #define TABLE_PRIORITY 32765
 
+static bool needs_reply_table(const struct sandbox *s, const struct sandbox_interface *iface)
+{
+	for (size_t i = 0; i < s->n_interfaces; i++)
+		if (s->interfaces[i].is_directly_on_lan)
+			return true;
+
+	return iface->endpoint && iface->endpoint->is_on_cluster_network;
+}
+
 static bool needs_reply_routes(const struct sandbox *s)
 {
-	bool has_lan = false;
+	for (size_t i = 0; s->n_interfaces > 1 && i < s->n_interfaces; i++)
+		if (needs_reply_table(s, &s->interfaces[i]))
+			return true;
 
-	for (size_t i = 0; i < s->n_interfaces; i++)
-		has_lan |= s->interfaces[i].is_directly_on_lan;
-
-	return has_lan && s->n_interfaces > 1;
+	return false;
 }
 
 /* Return: the interface of the main table's default route with the lowest metric; 0 if none. */
@@ -126,6 +137,17 @@ static void want_main_rules(struct rule_list *wanted, const struct route_list *r
 		}
 }
 
+/* A strict filter looks up a request's source without the mark.  Containers inherit it from the host. */
+static int loosen_rp_filter(void *data, struct err *e)
+{
+	const char *ifname = data;
+
+	if (!sysctl_equals("1", "net/ipv4/conf/all/rp_filter") &&
+	    !sysctl_equals("1", "net/ipv4/conf/%s/rp_filter", ifname))
+		return 0;
+	return sysctl_set("2", e, "net/ipv4/conf/%s/rp_filter", ifname);
+}
+
 /* Fill the tables of @iface, and append the rules that select them to @wanted. */
 static int add_reply_tables(const struct sandbox *s, const struct sandbox_interface *iface,
 			    const struct route_list *routes, struct rule_list *wanted,
@@ -154,6 +176,9 @@ static int add_reply_tables(const struct sandbox *s, const struct sandbox_interf
 
 	if (wanted->count <= n_before)
 		return 0;
+	if (iface->endpoint && iface->endpoint->is_on_cluster_network && !iface->is_directly_on_lan)
+		(void)netns_run_inside(s->netns, loosen_rp_filter, (void *)iface->ifname, NULL);
+
 	return udp_reply_source_ensure(s->netns, iface->ifname, e);
 }
 
@@ -179,7 +204,8 @@ int reply_routes_reconcile(struct sandbox *s, struct err *e)
 	s->state.has_reply_routes = true;
 	r = route_list_all(s->container_nl, 0, &routes, e);
 	for (size_t i = 0; r == 0 && i < s->n_interfaces; i++)
-		r = add_reply_tables(s, &s->interfaces[i], &routes, &wanted, e);
+		if (needs_reply_table(s, &s->interfaces[i]))
+			r = add_reply_tables(s, &s->interfaces[i], &routes, &wanted, e);
 	if (r == 0)
 		r = sync_reply_rules(s->container_nl, &wanted, e);
 	for (size_t i = 0; r == 0 && wanted.count > 0 && i < s->n_interfaces; i++)

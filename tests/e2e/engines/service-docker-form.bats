@@ -4,7 +4,7 @@
 # `heddle service create --name NAME IMAGE`, and the hints that name an engine, on a host with Docker, Podman, both or none.
 # Also `service update --image`, and the advice for Docker's options that heddle refuses.
 #
-# covers: cli/services/{docker-form,host-engine,service-options}.*
+# covers: cli/services/{docker-form,host-engine,service-options}.* drivers/docker/reply-routes.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # scripts of other shells; bats runs each test in a subshell
 load ../../lib/cluster
@@ -141,6 +141,30 @@ with_podman() {
 	program docker "$PODMAN5_PATH/podman"
 	create --network web --name emulated "${SERVER[@]}"
 	containers_are podman 'chosen.1 emulated.1'
+}
+
+# The task has a strict rp_filter, as it inherits on some distributions.
+answers_on_two_networks() {
+	create -d --network web -p 8080:80 shop -- "$1" run --network back --sysctl net.ipv4.conf.all.rp_filter=1 "${SERVER[@]}" both
+	wait_for answers 8080 both
+}
+
+@test "a Docker task answers on the published port although another overlay has its default route" {
+	with_docker
+	heddle a network create --driver overlay --subnet 10.71.0.0/24 back
+	wait_for 60 docker_has a back
+	answers_on_two_networks docker
+	[[ $(typed 'docker exec shop.1 busybox ip route get 192.0.2.1') == *'via 10.71.0.1 '* ]]
+}
+
+@test "a Podman task on two overlays answers on the published port" {
+	with_podman
+	heddle a network create --driver overlay back
+	network_everywhere back a
+	podman5 a network create --driver heddle -o network=back back
+	answers_on_two_networks podman
+	create -d --network back -p 8081:80 till -- podman run --network web "${SERVER[@]}" reversed
+	wait_for answers 8081 reversed
 }
 
 @test "a mount with readonly=1 is read-only with Podman" {

@@ -562,13 +562,45 @@ static enum lookup_result search_dns_zones(struct lookup *l, const struct ranked
 	return LOOKUP_FOUND;
 }
 
+/* Answer the alias of a link to another host's container, which Docker's resolver does not know.  Return: whether it is one. */
+static bool respond_to_remote_link(struct lookup *l, const struct request *rq)
+{
+	const json_t *network;
+	size_t i;
+
+	json_array_foreach(json_object_get(l->network_order.doc, "networks"), i, network) {
+		const char *linked = json_text(json_object_get(network, "links"), rq->query.name);
+		AUTO_JSON json_t *found = *linked ? network_order_find_name(linked) : NULL;
+		struct dns_client client = { .by_tcp = rq->by_tcp };
+		struct dns_zone_view view = get_zone_view(l);
+
+		if (json_object_get(found, json_text(network, "id")))
+			return false;
+		view.n_zones = 1;
+		view.wildcard_mode = DNS_WILDCARDS_OFF;
+		view.linked_name = linked;
+		for (; *linked && view.zones < l->zones + l->n_zones; view.zones++)
+			if (strcmp(view.zones->name, json_text(network, "zone")) == 0 &&
+			    find_client_attachment(l, view.zones, &client) &&
+			    dns_respond(&view, &client, rq->packet, rq->len, rq->response,
+					rq->response_len) == DNS_RESPOND &&
+			    dns_rcode(rq->response) == DNS_OK)
+				return true;
+	}
+
+	return false;
+}
+
 static struct lookup_verdict look_up_name(struct lookup *l, const struct request *rq)
 {
 	AUTO_FREE struct ranked_zone *zones = xcalloc(l->n_zones + 1, sizeof(*zones));
 	const bool is_ranked = rank_dns_zones(l, zones);
 	size_t position = 0;
-	enum lookup_result result = search_dns_zones(l, zones, rq, &position);
+	enum lookup_result result;
 
+	if (is_address_query(&rq->query) && respond_to_remote_link(l, rq))
+		return (struct lookup_verdict){ .result = LOOKUP_FOUND };
+	result = search_dns_zones(l, zones, rq, &position);
 	if (result != LOOKUP_FOUND || (rq->query.type != DNS_A && rq->query.type != DNS_AAAA))
 		return (struct lookup_verdict){ .result = result };
 	if (!is_ranked && wait_for_network_order(l, rq->query.name, zones)) {

@@ -207,20 +207,20 @@ gets connections again: after its next successful probe if the service has a hea
 To change the 10-second limit, set an annotation: *podman run --annotation io.heddle.drain=60* waits up to 60 seconds, and _0_ disables the
 drain, also before SIGKILL. There is no wait for *kill* with any other signal, or for containers that belong to no service.
 
-The wrappers run the runc or crun in PATH. The command warns if that replaces a program that you have configured, such as a GPU runtime;
+The wrappers run the runc or crun in PATH. With Podman and containerd, the command warns if that replaces a program that you have configured, such as a GPU runtime;
 *--drain --undo* restores your setting. The command also warns if the engine has another default runtime, whose containers are not drained.
 
 *Podman*
 	The setting is in _/etc/containers/containers.conf.d/50-heddle-drain.conf_. The setting also applies to containers that are already running.
 
 *Docker*
-	The setting is in _/etc/docker/daemon.json_. *--write* creates that file if there is none. heddle
-	never writes or removes a daemon.json with other content: add the printed lines yourself, and the command then reports the file as correct.
+	The setting is in _/etc/docker/daemon.json_. *--write* adds the runtime _heddle-runc_ and makes it the default. The file's other settings
+	stay, but it is indented anew. The command refuses a default runtime other than runc.
 	The setting applies only to containers that are created later.
 
 	Those containers start only while dockerd has a runtime named _heddle-runc_. *--drain --undo* therefore makes runc the default, and keeps
-	that name as an alias of runc, which works without heddle. Reload dockerd afterwards. The command removes the file only if dockerd runs
-	with another default runtime and no container has _heddle-runc_, so repeat it then.
+	that name as an alias of runc, which works without heddle. Reload dockerd afterwards. The command removes its two keys only if dockerd runs
+	with another default runtime and no container has _heddle-runc_, so repeat it then. A file without other settings is removed too.
 
 	Removing the package or the archive also runs *--drain --undo*. Before the removal, stop the containers that were started through the wrapper.
 

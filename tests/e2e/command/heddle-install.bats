@@ -500,10 +500,21 @@ socket_start() {
 	cp "$TOP_DIR/tests/stored/daemon-alias-1.json" "$ROOT/etc/docker/daemon.json"
 	written docker --drain
 	on_host a sh -c 'mkdir -p /etc/docker && echo "{\"debug\": true}" >/etc/docker/daemon.json'
-	install docker --drain --write
-	[[ $status -ne 0 && $(<"$ROOT/etc/docker/daemon.json") == '{"debug": true}' ]]
 	install docker --drain --undo
 	[[ $status -eq 0 && $(<"$ROOT/etc/docker/daemon.json") == '{"debug": true}' ]]
+	for before in '{"default-runtime": "nvidia"}' '{"debug": true,}' '[]'; do
+		echo "$before" >"$ROOT/etc/docker/daemon.json"
+		install docker --drain --write
+		[[ $status -eq 1 && $(<"$ROOT/etc/docker/daemon.json") == "$before" ]] || fail "$before"
+	done
+	echo '{"runtimes": {"gpu": {"path": "gpu"}}, "debug": true}' >"$ROOT/etc/docker/daemon.json"
+	written docker --drain
+	[[ $(jq -c '[.debug, ."default-runtime", .runtimes[].path]' "$ROOT/etc/docker/daemon.json") == '[true,"heddle-runc","gpu","'$HEDDLE'-runc"]' ]]
+	# No container has the runtime in an image where Docker has never run.
+	command install -D "$ROOT/etc/docker/daemon.json" "$BATS_TEST_TMPDIR/image/etc/docker/daemon.json"
+	capture "$HEDDLE" install --engine docker --drain --undo --root "$BATS_TEST_TMPDIR/image"
+	assert_ok
+	[[ $(jq '. == {runtimes: {gpu: {path: "gpu"}}, debug: true}' "$BATS_TEST_TMPDIR/image/etc/docker/daemon.json") == true ]]
 	# The lines were added by hand.
 	before=$(jq -n --arg path "$HEDDLE-runc" '{debug: true, runtimes: {"heddle-runc": {path: $path}}, "default-runtime": "heddle-runc"}')
 	echo "$before" >"$ROOT/etc/docker/daemon.json"
@@ -519,14 +530,8 @@ socket_start() {
 	install docker --drain --write
 	[[ $status -eq 0 ]]
 	install docker --drain --undo
-	[[ $status -eq 1 && $errout == *"remove heddle-runc from"* && $(<"$ROOT/etc/docker/daemon.json") == "$before" ]]
-	[[ $errout == *'Keep heddle-runc in "runtimes"'* ]] || fail "a stopped dockerd may have containers with that runtime"
-	jq '."default-runtime" = "runc"' <<<"$before" >"$ROOT/etc/docker/daemon.json"
-	install docker --drain --undo
-	[[ $status -eq 1 && $errout == *'set the path of heddle-runc'* ]] || fail "those containers would still need heddle"
-	jq '."default-runtime" = "runc" | .runtimes[].path = "runc"' <<<"$before" >"$ROOT/etc/docker/daemon.json"
-	install docker --drain --undo
-	assert_ok
+	[[ $status -eq 0 && $(jq -c '[.debug, ."default-runtime", .runtimes[].path]' "$ROOT/etc/docker/daemon.json") == '[true,"runc","runc"]' ]] ||
+		fail "a stopped dockerd may have containers with that runtime"
 
 	written containerd --drain
 	containerd_dump | grep -A 30 'runtimes.runc]' >"$BATS_TEST_TMPDIR/dump"

@@ -485,6 +485,14 @@ void cluster_mark_subnet_used(struct cluster *c, const struct ip_net *net)
 		(void)blocks_mark_address_used(cluster_block_allocator(c), &s.id, number, NULL);
 }
 
+bool cluster_is_pool_subnet(struct cluster *c, const struct ip_net *net)
+{
+	struct space_def s;
+	uint64_t number;
+
+	return lookup_subnet_pool_index(c, net, &s, &number);
+}
+
 void cluster_release_subnet(struct cluster *c, const struct ip_net *net)
 {
 	struct space_def s;

@@ -50,6 +50,9 @@ int cluster_alloc_subnet(struct cluster *c, uint8_t family, uint8_t len, struct 
 int cluster_exchange_subnet(struct cluster *c, struct ip_net *net, uint8_t len,
 			    bool (*is_wanted)(void *ctx, const struct ip_net *net), void *ctx);
 
+/* Whether @net is one of the subnets that cluster_alloc_subnet() chooses from. */
+bool cluster_is_pool_subnet(struct cluster *c, const struct ip_net *net);
+
 #define CLUSTER_POOL_SPACES 3
 
 /* List the spaces of VNIs and subnets whose definitions have arrived.  Return: their number. */

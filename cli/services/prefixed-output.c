@@ -155,8 +155,7 @@ void prefixed_output_run(struct prefixed_program *programs, size_t n)
 			break;
 		for (size_t i = 0; i < 2 * n; i++)
 			if (fds[i].revents && !read_lines(&streams[i], fds[i].fd)) {
-				cleanup_fd(&fds[i].fd);
-				fds[i].revents = 0;
+				close(MOVE_FD(fds[i].fd));
 				n_open--;
 			}
 	}

@@ -106,7 +106,8 @@ network of Docker's or heddle's, it refuses the container's start if both of the
   that is bound to an interface does not count, nor does a UDP socket within _net.ipv4.ip_local_port_range_.
 
 A program that listens at one address at the container's start, or at a repair, keeps that address until the container stops. So *-p 53:53/udp*
-leaves 127.0.0.53 to a stub resolver, unless the container also has *-p 127.0.0.53:53:53/udp*.
+leaves 127.0.0.53 to a stub resolver, unless the container also has *-p 127.0.0.53:53:53/udp*. Only programs of root and of system accounts count,
+so that no user can take a container's clients.
 
 With any other overlap, the container starts and gets the connections, and *heddle
 doctor* warns. *docker network connect* of a running container is never refused, and a running container keeps its ports. If it runs on

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* unprivileged-listener - the listeners of the host that lose their port to a cluster's service */
+/* unprivileged-listener - the listeners of the host that lose their port to a cluster's service or a Docker container */
 #ifndef PORTS_UNPRIVILEGED_LISTENER_H
 #define PORTS_UNPRIVILEGED_LISTENER_H
 

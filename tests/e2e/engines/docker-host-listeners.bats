@@ -77,21 +77,22 @@ has_socket() { [[ -n $(on_host a ss -Hlntu "sport = :$1") ]]; }
 	run_on a ipv4 dual -p 0.0.0.0:82:82
 }
 
-# serve_at ADDRESS PORT: a program of host a that answers TCP clients with "host"
+# serve_at ADDRESS PORT [COMMAND…]: a program of host a that answers TCP clients with "host"
 serve_at() {
-	daemon_start a "server-$1" python3 -IS -c "
+	daemon_start a "server-$1-$2" "${@:3}" python3 -IS -c "
 from socket import *
 s = create_server(('$1', $2), family=AF_INET6 if ':' in '$1' else AF_INET)
 while True: s.accept()[0].sendall(b'host\n')"
-	wait_for is_program a "$1" "$2"
+	wait_for has_server_at "$1" "$2"
 }
+has_server_at() { [[ -n $(on_host a ss -Hlnt "src [$1]:$2") ]]; }
 is_program() { [[ $(at "$1" busybox nc -w 1 "$2" "$3" </dev/null) == host ]]; }
 
-@test "a program keeps the one address at which it listens, unless the container names it" {
+@test "a program keeps the one address at which it listens, unless it is a user's, or the container names it" {
 	serve_at 127.0.0.53 80
 	serve_at ::1 80
 	serve_at $HOST 80
-	run_tracked web direct --ip 10.61.1.80 -p 80:80
+	run_tracked web direct --ip 10.61.1.80 -p 80:80 -p 8080:80
 	listen web 80
 	wait_for connects a 127.0.0.1 80
 	wait_for connects b "$(host_ip6 a)" 80
@@ -101,10 +102,12 @@ is_program() { [[ $(at "$1" busybox nc -w 1 "$2" "$3" </dev/null) == host ]]; }
 	not doctor_matches a 'port 80 of this host'
 	heddle a why host 127.0.0.53:80
 
+	serve_at $HOST 8080 setpriv --reuid 1000 --regid 1000 --clear-groups
 	on_host a nft delete table inet heddle
 	heddle a repair
 	connects a 127.0.0.1 80
 	is_program b $HOST 80
+	is_served_by 10.61.1.80 8080
 	docker a rm --force web
 	wait_for has_no_elements a
 

@@ -184,6 +184,7 @@ A default host address
 	ports, and shows them at 0.0.0.0, if it chooses all their numbers, if the network lists exposed ports, or with _ports=docker_.
 	A network without the option, or with 0.0.0.0, has that of the driver _bridge_ in dockerd's _default-network-opts_, from each container's next start.
 	*docker ps* shows 0.0.0.0 if docker_gwbridge is older than that setting, and no port if it has another address.
+	While heddle cannot read _daemon.json_, it misses that setting, and *only the host's input rules may close a starting container's ports*.
 
 Relayed clients
 	While the relay is off (*heddle-portmap*(8)), its clients are refused at once, and fall back to IPv4.

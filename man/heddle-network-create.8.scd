@@ -201,7 +201,7 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 
 *com.docker.network.bridge.host_binding_ipv4*, *host_binding_ipv4* (address, default all host addresses)
 	The default host address for published ports, for containers of every engine. Despite the name, the value can be an IPv6 address. 0.0.0.0
-	means all addresses of both families, as in Docker.
+	is the same as no value: all addresses of both families, unless dockerd has a default address (*heddle-docker*(8)).
 	CRI-O is the exception: it publishes a pod's _hostPort_ with its own rules, at all addresses unless the pod gives a _hostIP_.
 
 *relay* (bridge and overlay; off, auto or force; default not set)

@@ -145,13 +145,21 @@ bool cluster_has_other_member(const struct cluster *c)
 	return false;
 }
 
+static bool has_heard_member(const struct cluster *c)
+{
+	return c->last_message_at / 1000 > c->started_at_s;
+}
+
 bool cluster_is_isolated(const struct cluster *c)
 {
-	const bool has_heard_member = c->last_message_at / 1000 > c->started_at_s;
-
 	return cluster_now_ms(c) - c->last_message_at >=
-		       (has_heard_member ? SILENCE_MS : FIRST_CONTACT_MS) &&
+		       (has_heard_member(c) ? SILENCE_MS : FIRST_CONTACT_MS) &&
 	       cluster_has_other_member(c);
+}
+
+bool cluster_may_have_missed_join(const struct cluster *c)
+{
+	return cluster_is_isolated(c) || (!has_heard_member(c) && cluster_has_other_member(c));
 }
 
 /* A refusal is not authenticated, so it counts only if the members have gone silent too. */

@@ -36,6 +36,9 @@ bool cluster_has_other_member(const struct cluster *c);
 /* Whether this node has other members, and has heard from none of them for some seconds. */
 bool cluster_is_isolated(const struct cluster *c);
 
+/* Whether this node is out of touch with its members, so that an unknown node may be a new one. */
+bool cluster_may_have_missed_join(const struct cluster *c);
+
 /* Whether this node knows that it was forgotten, or is isolated and was refused the keys. */
 bool cluster_is_locked_out(const struct cluster *c);
 

@@ -171,6 +171,9 @@ static int check_node_admission_policy(void *ctx, const struct handshake *h,
 		return REFUSED_FORGOTTEN;
 	slot = members_find(members, &id);
 	m = slot == MEMBER_NONE ? NULL : members_at(members, slot);
+	/* This refusal does not make the node consider itself locked out. */
+	if (h->mode == HANDSHAKE_REKEY && !m && cluster_may_have_missed_join(c))
+		return REFUSED_NO_ADMITTER;
 	/*
 	 * An old copy of a forgotten node's disk still has its certificate, and members that joined
 	 * later have never heard of that node.

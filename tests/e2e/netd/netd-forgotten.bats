@@ -141,6 +141,22 @@ type_recipe() {
 	not log_has a "split brain"
 }
 
+@test "a member that has missed a rotation and a join does not lock the new host out" {
+	cluster_start a b
+	netd_stop b
+	rotate a
+	host_start c
+	cluster_join c a
+	wait_for sees c b dead
+	netd_stop a
+	netd_start b
+	wait_for sees c a dead
+	wait_for netd_counted b 'heddle_netd_handshakes_total{outcome="no-admitter"}' 2
+	not is_locked_out c
+	netd_start a
+	settle a b c
+}
+
 @test "a rotation locks a host out although its removal waits for a node that is off" {
 	cluster_start a b c
 	host_off b

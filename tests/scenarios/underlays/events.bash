@@ -803,7 +803,7 @@ event_narrow_path_with_datagrams() {
 
 	# With IPsec the path stays narrow, so a network that fits it must end the note.
 	check_now doctor doctor_matches a "carries services' packets of only"
-	heddle a network update -o mtu=1300 web >/dev/null
+	update_unwatched a -o mtu=1300 web
 	check doctor not doctor_matches a "carries services' packets of only"
 }
 

@@ -208,6 +208,8 @@ static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
 	const char *const create[] = { "docker",	"network", "create",  "--ipv6",
 				       "--subnet",	subnet,	   "--label", gwbridge_label,
 				       DOCKER_GWBRIDGE, NULL };
+	/* The watcher would create the removed network first, without IPv6. */
+	AUTO_FD int lock __attribute__((unused)) = docker_gwbridge_lock(NULL);
 	AUTO_FREE char *options = NULL;
 	AUTO_JSON json_t *request = NULL;
 	struct host_conf host_conf;

@@ -35,6 +35,9 @@ void docker_gwbridge_release_subnet(const struct host_conf *host_conf, const jso
 /* Whether dockerd says that it has no such network.  At boot it responds only after it has started its containers. */
 bool docker_gwbridge_is_reported_missing(void);
 
+/* Keep heddle's other processes from creating the network.  Return: the descriptor that holds the lock; -ENOENT if the driver has never run. */
+int docker_gwbridge_lock(struct err *e);
+
 /*
  * Create docker_gwbridge unless Docker has it.  May be called while dockerd waits for the driver.
  *

@@ -130,6 +130,12 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 		run_tracked listed by-hand
 		routes_via listed 10.7.9.1
 		[[ $(ask_everywhere listed secret.example.com) != *NOERROR* ]]
+
+		# The step of NEWS.md
+		on_host a sed -i 's/{"to": "network"}/&, {"to": "dns"}/' /etc/cni/net.d/manual.conflist
+		docker a restart --time 0 listed
+		track listed
+		wait_for resolves listed www.example.com 192.0.2.7
 	fi
 	run ! has_left 'secret\|good'
 }

@@ -112,6 +112,8 @@ spare_is_closed() {
 	run_on a first internet -p 8080:80
 	has_docker_port first
 	wait_for gwbridge_is_open
+	docker_refused a /missing run --rm --network internet -p 8083:80 --entrypoint /missing bb
+	gwbridge_is_open
 	run_tracked guest docker_gwbridge
 	run_tracked second internet -p 8081:80
 	not has_docker_port second
@@ -146,4 +148,17 @@ spare_is_closed() {
 	has_docker_port app
 	track app
 	wait_for routes_via app 10.7.2.1
+}
+
+@test "Traefik serves a container without a spare by the label with its port" {
+	local traefik=$ENGINES_DIR/traefik/bin/traefik
+	[[ -x $traefik ]] || skip "no Traefik: run tests/lib/bin/fetch traefik"
+	network_new a names --subnet 10.7.2.0/24 -o allow-egress=good.example.com:443
+	docker a run --detach --name app --network names --stop-timeout 0 -p 8080:80 \
+		--label 'traefik.http.routers.app.rule=PathPrefix(`/`)' --label traefik.http.services.app.loadbalancer.server.port=80 \
+		bb httpd -f -p 80 -h /etc
+	not has_docker_port app
+	daemon_start a traefik "$traefik" --global.checknewversion=false --global.sendanonymoususage=false \
+		--entrypoints.web.address=:8000 --providers.docker.endpoint=unix:///run/docker.sock
+	wait_for 60 at b curl -sf --noproxy '*' --max-time 5 "http://$(host_ip a):8000/hostname"
 }

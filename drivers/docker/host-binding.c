@@ -111,8 +111,8 @@ bool host_binding_forbids_spare(const struct network *net, const struct port_spe
 	return false;
 }
 
-/* dockerd's store may also list a removed docker_gwbridge, so each one must have an address. */
-static bool has_bound_gwbridge(void)
+/* dockerd's store may also list a removed docker_gwbridge, so each one must have @address, or a loopback one. */
+static bool has_bound_gwbridge(const struct ip_addr *address)
 {
 	AUTO(engine_network_list_freep)
 	struct engine_network_list *networks = dockerd_store_read_networks();
@@ -123,7 +123,7 @@ static bool has_bound_gwbridge(void)
 
 		if (strcmp(network->name, DOCKER_GWBRIDGE) != 0)
 			continue;
-		if (!ip_is_set(&has))
+		if (!ip_equal(&has, address) && !ip_is_loopback(&has))
 			return false;
 		is_found |= if_nametoindex(json_text(network->options, BRIDGE_NAME)) > 0;
 	}
@@ -138,14 +138,14 @@ int host_binding_check_gwbridge(const struct network *net, const struct port_spe
 	const struct ip_addr address = host_binding_get_address(net);
 	char text[IP_STRLEN];
 
-	if (!port || !ip_is_set(&address) || has_bound_gwbridge())
+	if (!port || !ip_is_set(&address) || has_bound_gwbridge(&address))
 		return 0;
 	ip_str(&address, text);
 
 	return err_msg(e, EPERM,
 		       "the container's ports need " DOCKER_GWBRIDGE
 		       ", which would open port %u at "
-		       "all addresses, although host_binding_ipv4 is %s: write that address into "
+		       "other addresses, although host_binding_ipv4 is %s: write that address into "
 		       "the port, as in -p %s:%u:%u",
 		       port->container_port, text, text, port->host_port ?: port->container_port,
 		       port->container_port);

@@ -31,7 +31,7 @@ void host_binding_apply_to_ports(const struct network *net, struct port_spec *po
 /* Whether dockerd's default cannot hold with a spare, as when docker_gwbridge has another address, or its device another name. */
 bool host_binding_forbids_spare(const struct network *net, const struct port_spec *ports, size_t n);
 
-/* For ports that only docker_gwbridge serves.  Return: 0; -EPERM if it would open one at all addresses despite a default. */
+/* For ports that only docker_gwbridge serves.  Return: 0; -EPERM if it would open one at another address than the default. */
 int host_binding_check_gwbridge(const struct network *net, const struct port_spec *ports, size_t n,
 				struct err *e);
 

@@ -55,4 +55,5 @@ is_only_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $
 
 	serve plain plain -p 8003:80
 	is_only_local 8003
+	docker_refused a 'as in -p 127.0.0.1:8002:80' run --rm --network plain -p '[::1]:8001:80' -p 8002:80 bb true
 }

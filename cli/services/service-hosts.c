@@ -38,7 +38,7 @@ static int parse_host_option(const struct command_option *o, const char *text, s
 }
 
 const struct command_option service_hosts_options[] = {
-	{ "all-hosts", 0, NULL, "Also run on the service's other hosts, through ssh",
+	{ "all-hosts", 0, NULL, "Also run on its other hosts, through ssh",
 	  .parse = parse_host_option },
 	{ NODE_OPTION, 0, "CLUSTER:NODE", .parse = parse_host_option },
 	{ 0 },

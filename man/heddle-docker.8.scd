@@ -218,11 +218,13 @@ _inet heddle-dns-guard_ blocks Docker's resolver, if the network has _dns-server
 At *docker network connect*, and at a start with Docker 28 and later, the driver adds the tables before dockerd adds the spare. If that fails, so does the connect or
 the start. If the kernel lacks a feature that the rules need, or if heddle's resolver cannot start, the driver logs that and continues.
 A running container gets the tables when its network gets an allow-list. If it needs docker_gwbridge for that, as after *docker network prune*, *heddle-docker --watch* creates it.
+So stop such containers before you replace docker_gwbridge by hand.
 
 At a start with Docker 27 and earlier, the container's program may run before the driver can add the tables. Two measures stand in for them:
 
 - tc filters drop all traffic of docker_gwbridge until the spare is blocked, also if the driver is killed or the ruleset is flushed. The container gets no spare instead
-  if Swarm is active, if anything but a spare uses that bridge, or if the bridge has another program's ingress qdisc.
+  if Swarm is active, if anything but a spare uses that bridge, or if the bridge has another program's ingress qdisc. A container that begins to use the bridge meanwhile, as at boot,
+  has no traffic there until it reopens.
 - If all of the container's networks need _inet heddle-dns-guard_, the driver hides their gateways from dockerd, whose resolver then forwards nothing from the host. The container
   gets no spare, heddle sets its default route, and *--dns* has no effect until it restarts. With any Docker, the same applies to an egress allow-list without *internet* and *dns* on a network without DNS.
 

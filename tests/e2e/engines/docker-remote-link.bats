@@ -11,7 +11,7 @@ load ../../lib/engine
 setup() { hosts_setup; }
 teardown() { docker_teardown; hosts_teardown; }
 
-reaches() { [[ $(docker a exec client busybox ping -c 1 -W 5 "$1") == *"bytes from $2:"* ]]; }
+answers_from() { [[ $(docker a exec client busybox ping -c 1 -W 5 "$1") == *"bytes from $2:"* ]]; }
 
 @test "the alias of a link leads to another host's container, and hides a container of that name" {
 	local name
@@ -24,5 +24,5 @@ reaches() { [[ $(docker a exec client busybox ping -c 1 -W 5 "$1") == *"bytes fr
 	docker_host a
 	wait_for 60 docker_has a back
 	docker a run --detach --name client --network back --link far:db --link far:cache bb sleep 600
-	for name in far db cache; do wait_for reaches $name 10.71.0.8; done
+	for name in far db cache; do wait_for answers_from $name 10.71.0.8; done
 }

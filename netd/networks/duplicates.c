@@ -126,18 +126,20 @@ static void free_removal(struct deferred_op *op, int, const struct err *)
 	free(op);
 }
 
-void network_schedule_duplicate_removal(const struct cluster_network *n)
+void networks_schedule_duplicate_removal(struct networks *nets, const struct definition *def)
 {
+	const struct network_id id = definition_network(&def->id);
+	const struct cluster_network *n = networks_find_by_id(nets, &id);
 	struct duplicate_removal *removal;
 
 	/* The hosts do not report their containers in a network of another scope. */
-	if (n->def.net.scope != NETWORK_SWARM ||
-	    !cluster_is_local_node(n->nets->cluster, &n->author))
+	if (!n || n->def.net.scope != NETWORK_SWARM ||
+	    !cluster_is_local_node(nets->cluster, &n->author))
 		return;
 	removal = xcalloc(1, sizeof(*removal));
 	*removal = (struct duplicate_removal){ { .step = try_removal, .on_complete = free_removal },
-					       .nets = n->nets,
+					       .nets = nets,
 					       .id = n->id,
 					       .not_before_ms = clock_ms() + DUPLICATE_DELAY_MS };
-	deferred_op_start(&n->nets->deferred_ops, &removal->op, DUPLICATE_LIMIT_MS);
+	deferred_op_start(&nets->deferred_ops, &removal->op, DUPLICATE_LIMIT_MS);
 }

@@ -14,7 +14,7 @@
 #define DUPLICATE_DELAY_MS 1000
 #define DUPLICATE_LIMIT_MS 15000
 
-struct cluster_network;
+struct definition;
 struct network_id;
 struct networks;
 
@@ -22,7 +22,7 @@ struct networks;
 bool networks_is_duplicate(const struct networks *nets, const struct network_id *id,
 			   const struct network_id *of);
 
-/* @n has lost its name.  Any removal happens later. */
-void network_schedule_duplicate_removal(const struct cluster_network *n);
+/* The network @def has lost its name.  Any removal happens later. */
+void networks_schedule_duplicate_removal(struct networks *nets, const struct definition *def);
 
 #endif

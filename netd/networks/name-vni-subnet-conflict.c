@@ -5,7 +5,6 @@
 
 #include "lib/base/err.h"
 #include "netd/loop/metrics.h"
-#include "netd/networks/duplicates.h"
 #include "netd/networks/private.h"
 
 #define LOG_AREA "networks"
@@ -91,8 +90,6 @@ static void update_network_conflict(struct cluster_network *n, enum conflict kin
 		    "have ended",
 		    n->def.net.name, id, text, winner->def.net.name,
 		    network_id_text(&winner->id, other), n->n_local_endpoints, id);
-	if (kind == CONFLICT_NAME)
-		network_schedule_duplicate_removal(n);
 }
 
 void network_conflicts_recompute(struct cluster_network *n)

@@ -121,11 +121,11 @@ deploy_update_and_drain() {
 	service c scale shop=1 -- "$ENGINE" run "${CHECK[@]}" --health-start-period 5m bb sh -c "$(server c1 3)"
 	wait_for 60 answers_are 'b1 c1'
 
-	service b update shop -- "$ENGINE" run "${CHECK[@]}" --health-start-period 5m bb sh -c "$(server b2 2)"
+	service b update --this-host shop -- "$ENGINE" run "${CHECK[@]}" --health-start-period 5m bb sh -c "$(server b2 2)"
 	answers_are 'b2 c1'
 	local before
 	before=$(containers b)
-	run service b update shop -- "$ENGINE" run "${CHECK[@]}" --health-retries 2 bb sh -c "$(server '')"
+	run service b update --this-host shop -- "$ENGINE" run "${CHECK[@]}" --health-retries 2 bb sh -c "$(server '')"
 	[[ $status -ne 0 && $output == *'it is unhealthy; 2 old and 0 new tasks'* ]] || { echo "$output"; return 1; }
 	[[ $(containers b) == "$before" ]]
 	on_host b sh -c 'grep -q b2 /var/lib/heddle/services/*.json'

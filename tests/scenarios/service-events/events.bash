@@ -98,7 +98,7 @@ cause_power-cycle() {
 cause_scale-up() { on_machine c heddle service scale hello=2 -- "$ENGINE" run "$IMAGE" /task c 1000 0; }
 prepare_scale-down() { on_machine c heddle service scale hello=2; }
 cause_scale-down() { on_machine c heddle service scale --timeout $DRAIN_SECONDS hello=1; }
-cause_update() { on_machine c heddle service update --timeout $DRAIN_SECONDS hello -- "$ENGINE" run "$IMAGE" /task c 1000 0; }
+cause_update() { on_machine c heddle service update --this-host --timeout $DRAIN_SECONDS hello -- "$ENGINE" run "$IMAGE" /task c 1000 0; }
 
 cause_stop() {
 	if [[ $SETUP == quadlet ]]; then on_machine c systemctl stop task; else on_machine c "$ENGINE" stop "$(container_of c)"; fi

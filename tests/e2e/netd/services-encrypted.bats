@@ -170,6 +170,14 @@ has_stalled() { ! "$@" ss -HtniO state established '( sport = 81 or dport = 8081
 		wait_for has_got "$name" last
 		not has_got "$name" forged
 	done
+
+	# As after a flush, when the chains are back and the elements are not.
+	netd_stop b
+	on_host b nft 'flush set inet heddle_services encrypted_bridges; flush map inet heddle_services zone'
+	forge "${address[bridged]}"
+	on_host b socat -u - "UDP:${address[bridged]}:9" <<<emptied
+	wait_for has_got bridged emptied
+	not has_got bridged forged
 }
 
 # Definitions arrive in the order of their IDs, and this network's is larger than that of most services.

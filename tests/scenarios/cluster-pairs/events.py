@@ -24,7 +24,7 @@ class Events:
         await self.cluster.start()
         await wire.start_counting(self.cluster)
         await self.cluster.start_containers()
-        await self.judge.judge_rows("start", Change(has_new_node=True), Trouble())
+        await self.judge.judge_rows("start", Change(), Trouble())
 
     async def happen(self, event):
         """The event is NAME[+INNER][:HOST]."""
@@ -208,7 +208,7 @@ class Events:
         await self.meanwhile(Trouble(host))
         self.cluster.places[host] = place
         await self.cluster.join(host)
-        self.change = Change(reset={host}, has_new_node=True)
+        self.change = Change(reset={host})
 
     async def event_forget(self, host):
         cluster = self.cluster
@@ -219,7 +219,7 @@ class Events:
         await cluster.resume(host)
         await self.on(host, "heddle cluster leave --force")
         await cluster.join(host)
-        self.change = Change(reset={host}, has_new_node=True)
+        self.change = Change(reset={host})
 
     async def run(self, events, inspections):
         """Returns whether all rows were right.  An inspection is HOST:COMMAND."""

@@ -29,7 +29,6 @@ class Change:
     """What an event has changed for good."""
     reset: set = frozenset()  # hosts that have lost their connection tracking
     has_new_source: bool = False  # outbound connections may now have another source address
-    has_new_node: bool = False
 
 
 @dataclasses.dataclass
@@ -179,17 +178,6 @@ class Judge:
 
     # ---- the wire
 
-    async def wait_for_encrypted_mesh(self, net, checks):
-        """A new node uses the plain mesh until its first WireGuard session.  Forgets such frames once a round of checks adds none."""
-        key, end = (net.name, "mesh"), time.monotonic() + self.cluster.patience
-        flows = [check for check in checks if isinstance(check, model.Flow) and check.path == "mesh" and check.size == model.SMALL]
-        while (before := (await wire.count(self.cluster))[key]) > self.frames[key] and time.monotonic() < end:
-            self.frames[key] = before
-            await asyncio.sleep(3)
-            await self.attempt(net, flows)
-            if "plain mesh" in self.faults[net]:
-                return
-
     async def check_wire(self, faults, is_whole):
         """An unencrypted network shows that the counters work."""
         frames = await wire.count(self.cluster)
@@ -262,8 +250,6 @@ class Judge:
         for net in checks if is_whole else ():
             await cluster.forget_path_mtus()
             faults[net] |= await self.check_held(net, checks[net], faults[net], change)
-        if change.has_new_node and not cluster.has_tunnel:
-            await asyncio.gather(*(self.wait_for_encrypted_mesh(net, checks[net]) for net in checks if model.is_encrypted(net)))
         await self.check_wire(faults, is_whole)
         for net in cluster.nets:
             faults[net] |= {f"command {number}": error for number, error in enumerate(net.errors, 1)}

@@ -116,7 +116,7 @@ A sysctl is restored only if it still has heddle's value and its previous value 
 *ip address: 169.254.53.53 and fd53:6865:6464:6c65::53 on lo*
 	heddle-names answers containers' DNS queries at these addresses. Deleted when nothing needs it any more.
 
-*ip route: unreachable routes for the addresses inside the cluster's WireGuard tunnel*
+*ip route: unreachable routes for encrypted networks, and for the addresses inside the cluster's WireGuard tunnel*
 	Packets of encrypted networks and of the tunnel must not leave by the default route. Deleted when nothing needs it any more.
 
 *ip rule: to SUBNET lookup main suppress_prefixlength N proto 104*

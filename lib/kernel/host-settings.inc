@@ -45,7 +45,7 @@ SETTING(TCP_IGNORE_INVALID_RST, "net/netfilter/nf_conntrack_tcp_ignore_invalid_r
 
 RULE("ip address: 169.254.53.53 and fd53:6865:6464:6c65::53 on lo", WITH_USE,
      "heddle-names answers containers' DNS queries at these addresses.")
-RULE("ip route: unreachable routes for the addresses inside the cluster's WireGuard tunnel", WITH_USE,
+RULE("ip route: unreachable routes for encrypted networks, and for the addresses inside the cluster's WireGuard tunnel", WITH_USE,
      "Packets of encrypted networks and of the tunnel must not leave by the default route.")
 RULE("ip rule: to SUBNET lookup main suppress_prefixlength N proto 104", WITH_NETWORK,
      "heddle adds this rule only if the routing rule of a VPN or a second uplink would divert the host's packets away from the container network.")

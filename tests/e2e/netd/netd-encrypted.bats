@@ -616,6 +616,12 @@ plain_vxlan_arrives() {
 	heddle b detach c2
 	heddle a network rm vault
 	wait_for not has_unreachable_route b
+
+	heddle a network create --scope swarm --subnet 10.40.0.0/24 --ipv6 --subnet fd00:40::/64 -o encrypted again
+	wait_for has_unreachable_route b
+	heddle b cluster leave
+	wait_for not has_unreachable_route b
+	[[ $(on_host b ip -6 route show type unreachable) != *fd00:40::/64* ]]
 }
 
 has_read_again() { netd_log "$1" | grep -q 'configuration was reloaded'; }

@@ -19,8 +19,11 @@
 #define SSH_VARIABLE "HEDDLE_SSH"
 #define NODE_OPTION  "expect-node"
 
-/* No terminal, and no forwarding of the agent, X11, Kerberos credentials, ports or a tunnel. */
-#define SSH_OPTIONS "-T -a -x -k -o ClearAllForwardings=yes -o Tunnel=no"
+/*
+ * No terminal, and no forwarding of the agent, X11, Kerberos credentials, ports or a tunnel.  ssh
+ * would refuse a command while its config has a RemoteCommand.
+ */
+#define SSH_OPTIONS "-T -a -x -k -o ClearAllForwardings=yes -o Tunnel=no -o RemoteCommand=none"
 
 /* The login shell need not be a POSIX shell. */
 #define AS_ROOT "sh -c '[ \"$(id -u)\" = 0 ] || set -- sudo -n \"$@\"; exec \"$@\"' sh"

@@ -336,14 +336,16 @@ With *--all-hosts*, *service update*, *rm* and *logs* also run heddle on the ser
 host keys. It connects to each node's name, with all forwarding off, and uses *sudo -n* unless it logs in as root. The remote heddle
 refuses if it is not that node of this cluster. No node can make another run a command.
 
-*update* takes *--image* or *--force*, and each host uses its own saved command. Nothing changes until every live host has answered and has the image,
+*update* takes *--image* or *--force*, and each host uses its own saved command. That runs in the login's environment, so *--env* _KEY_ without a
+value does not get yours. Containers that heddle has not started stay as they are. Nothing changes until every live host has answered and has the image,
 and none may run 2.8.0. The hosts are then updated one at a time, this one first, and the first failure stops the rest. If you interrupt the command,
 the current remote host finishes its update. A dead host is left out and named, and the exit status is 1.
 
 *rm* always removes the service. It names the hosts on which tasks that heddle has started remain, and with *--all-hosts* then exits with 1.
 
 *HEDDLE_SSH*
-	This variable replaces the command *ssh*, and is read by a shell. To use your own keys under sudo, set it to *sudo -u* _USER_ *ssh*.
+	This variable replaces the command *ssh*, and is read by a shell. sudo clears it, so to use your own keys under sudo, run
+	*sudo HEDDLE_SSH="sudo -u $USER SSH_AUTH_SOCK=$SSH_AUTH_SOCK ssh" heddle* ...
 
 # DRAIN
 

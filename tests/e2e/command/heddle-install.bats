@@ -515,6 +515,11 @@ socket_start() {
 	capture "$HEDDLE" install --engine docker --drain --undo --root "$BATS_TEST_TMPDIR/image"
 	assert_ok
 	[[ $(jq '. == {runtimes: {gpu: {path: "gpu"}}, debug: true}' "$BATS_TEST_TMPDIR/image/etc/docker/daemon.json") == true ]]
+	# A link stays, and its target loses the keys, even if it has no others.
+	jq '{"default-runtime", runtimes: (.runtimes | del(.gpu))}' "$ROOT/etc/docker/daemon.json" >"$BATS_TEST_TMPDIR/image/etc/docker/managed"
+	ln -sf managed "$BATS_TEST_TMPDIR/image/etc/docker/daemon.json"
+	capture "$HEDDLE" install --engine docker --drain --undo --root "$BATS_TEST_TMPDIR/image"
+	[[ $status -eq 0 && -L $BATS_TEST_TMPDIR/image/etc/docker/daemon.json && $(<"$BATS_TEST_TMPDIR/image/etc/docker/managed") == '{}' ]]
 	# The lines were added by hand.
 	before=$(jq -n --arg path "$HEDDLE-runc" '{debug: true, runtimes: {"heddle-runc": {path: $path}}, "default-runtime": "heddle-runc"}')
 	echo "$before" >"$ROOT/etc/docker/daemon.json"

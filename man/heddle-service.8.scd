@@ -101,6 +101,7 @@ status is 1, but the service exists: remove it and create it again, or start its
 
 *--endpoint-mode* *vip*|*dnsrr*
 	With *vip*, the default, the name resolves to the VIP. With *dnsrr* it resolves to the addresses of all tasks, starting with a random one.
+	Like _tasks.NAME_, it omits those that have never passed their health check, so a check must not depend on finding peers by these names.
 
 *--affinity*
 	Send all connections from one client to the same task, as long as the set of tasks does not change.
@@ -192,8 +193,7 @@ stop signal and stop timeout, and removes them. After an interruption, the next 
 A task that you have disconnected from the service's network still counts: scaling up keeps it, and scaling down removes it first.
 
 *service rm* stops and removes all tasks that heddle started on this host. On other hosts they keep running, until you run *service rm* or
-*service scale* _SERVICE_*=0* there too. They are no tasks of a later service of that name, for which *scale* and *create* replace them. The name of
-a *dnsrr* service resolves to them only if it has no other task.
+*service scale* _SERVICE_*=0* there too. They are no tasks of a later service of that name, for which *scale* and *create* replace them.
 
 *-t*, *--timeout* _SECONDS_
 	When scaling down, wait this long in total for connections to close, before the tasks are stopped anyway. The time to stop them is not

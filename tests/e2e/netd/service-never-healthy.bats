@@ -3,7 +3,7 @@
 #
 # Which unhealthy tasks a service falls back on, and the gauge of its tasks.
 #
-# covers: netd/services/{backend-*,health.c,task-summary.c} overlay/rows/endpoint-row.*
+# covers: netd/services/{backend-*,health.c,task-summary.c} overlay/rows/endpoint-row.* netd/networks/dns-zones.c lib/names/responder.c
 
 load ../../lib/cluster
 
@@ -11,6 +11,7 @@ setup() { hosts_setup; }
 teardown() { hosts_teardown; }
 
 answers() { [[ $(on_host "$1" socat -T 30 - TCP:127.0.0.1:8080,connect-timeout=30 </dev/null) == one ]]; }
+tasks_resolve_to() { [[ $(in_container "$1" "$2" "$PY_DIR/dns.py" lookup tasks.db A) == "NOERROR${3:+ $3}" ]]; }
 has_task() { [[ $(netd_metric "$1" "heddle_netd_tasks{service=\"db\",state=\"$2\"}") == 1 ]]; }
 
 @test "a task that has never passed its check gets no clients; one that has served outlasts a wrong check" {
@@ -21,11 +22,14 @@ has_task() { [[ $(netd_metric "$1" "heddle_netd_tasks{service=\"db\",state=\"$2\
 	container_new a one
 	container_serve a one "SYSTEM:echo one"
 	heddle a attach --network web --alias db one
+	container_attach b client --network web
 	wait_for has_task b unhealthy
 	settle a b
 	not answers a
 	not answers b
 	not has_task b running
+	wait_for tasks_resolve_to a one ''
+	wait_for tasks_resolve_to b client ''
 	[[ $(heddle b why 127.0.0.1:8080) == *'none of its tasks has passed its health check'* ]]
 	netd_kill a
 	netd_start a
@@ -40,4 +44,5 @@ has_task() { [[ $(netd_metric "$1" "heddle_netd_tasks{service=\"db\",state=\"$2\
 	settle a b
 	answers a
 	answers b
+	wait_for tasks_resolve_to b client "$(container_address a one 4)"
 }

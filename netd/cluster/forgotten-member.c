@@ -28,6 +28,7 @@ _Static_assert(DEFINITION_READMISSION_LEN == READMISSION_SIGNED_LEN + NODE_SIG_L
 #define FIRST_CONTACT_MS 1500
 /* An isolated node requests the keys at least this often, to learn whether it is locked out. */
 #define ASK_INTERVAL_MS 5000
+#define STALE_BURST_MS	1500
 
 /* Key in STORE_CLUSTER: this node is locked out. */
 static const char key_locked_out[] = "locked-out";
@@ -85,15 +86,18 @@ static void send_forget_records(struct cluster *c, const struct peer *to)
 	gossip_send_no_piggyback(c->gossip, to, &w);
 }
 
-/* Return: whether node @id was still probed. */
-static bool stop_split_brain_probes(struct cluster *c, const struct node_id *id)
+/* Stop the split-brain probes to a node that keeps treating this one as a member.  Return: whether it was still probed. */
+static bool note_message_of_forgotten(struct cluster *c, const struct node_id *id)
 {
 	for (size_t i = 0; i < CLUSTER_FORGOTTEN; i++) {
 		struct forgotten_node *node = &c->forgotten_nodes[i];
 
 		if (!node->forgotten_at_s || !node_id_equal(&node->id, id))
 			continue;
-		*node = (struct forgotten_node){ .forgotten_at_s = 0 };
+		/* Messages from before a partition's end may have waited for ARP, and arrive at once. */
+		node->first_message_at = node->first_message_at ?: cluster_now_ms(c);
+		if (cluster_now_ms(c) - node->first_message_at >= STALE_BURST_MS)
+			*node = (struct forgotten_node){ .forgotten_at_s = 0 };
 		return true;
 	}
 
@@ -122,7 +126,7 @@ bool cluster_refuse_former_member(struct cluster *c, const struct channel_input 
 	 * other message comes from a node that still takes this one for a member.
 	 */
 	if (is_new_session ||
-	    (in->len > 0 && in->plain[0] != TLV_FORGET && stop_split_brain_probes(c, &in->from)))
+	    (in->len > 0 && in->plain[0] != TLV_FORGET && note_message_of_forgotten(c, &in->from)))
 		send_forget_records(c, &(struct peer){ .id = in->from, .addr = *from });
 
 	return true;

@@ -154,7 +154,8 @@ struct forgotten_node {
 	struct node_addr underlay_endpoints[ADVERT_ADDRS];
 	size_t n_underlay_endpoints;
 	ms_t first_reply_at, last_reply_at; /* its first and last reply; 0: none */
-	bool split_brain_was_logged;	    /* the split brain was logged */
+	ms_t first_message_at;	     /* of those that it sends only to a member; 0: none yet */
+	bool split_brain_was_logged; /* the split brain was logged */
 };
 
 /* An answer to a probe, on a path that works in both directions; see member-probe.c. */

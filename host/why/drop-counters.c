@@ -104,8 +104,9 @@ static bool diagnose_qdisc_drop(struct why *w, const struct drop_counters *befor
 		const char *old_drops = strstr(old, "(dropped "),
 			   *new_drops = strstr(line, "(dropped ");
 
+		/* An ingress qdisc has no queue.  It counts what its filters drop, as after a flush. */
 		if (strncmp(line, "qdisc ", 6) == 0)
-			qdisc = line;
+			qdisc = strstr(line, " parent ffff:fff1") ? NULL : line;
 		if (qdisc && old_drops && new_drops &&
 		    strncmp(old_drops, new_drops, strcspn(new_drops, ",")) != 0 &&
 		    sscanf(qdisc, "qdisc %*s %*s dev %15s", device) == 1)

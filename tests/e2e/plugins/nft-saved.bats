@@ -77,7 +77,10 @@ everything() {
 	results[c4]=$out
 	publish c4 b '.runtimeConfig.portMappings[].hostPort += 10' eth1
 	in_ns host nft add element inet heddle relay6 '{ tcp . 7777 }' # as of a container without IPv6
-	for set in host{relay,outside,forced,lenient}6; do in_ns host nft add element inet heddle "$set" '{ 2001:db8::1 . tcp . 7792 }'; done
+	for set in host{relay,outside,forced,lenient,own}6; do in_ns host nft add element inet heddle "$set" '{ 2001:db8::1 . tcp . 7792 }'; done
+	for set in host{forced,own}4; do in_ns host nft add element inet heddle "$set" '{ 203.0.113.1 . tcp . 7792 }'; done
+	in_ns host nft 'add element inet heddle strays4 { 10.9.0.2 . 02:00:00:00:00:09 . "e0" }
+		add element inet heddle strays6 { fd00:9::2 . 02:00:00:00:00:09 . "e0" }' # as of Docker's driver
 	in_ns host nft 'add element inet heddle port64 { 2001:db8::1 . tcp . 7792 : 10.9.0.2 . 80 }
 		add element inet heddle spare64 { 2001:db8::1 . tcp . 7792 . 10.9.1.2 : 80 }'
 }
@@ -108,7 +111,7 @@ unused() {
 	everything
 	load_back host
 	rest=$(unused)
-	nft_loads_lists || rest=$(sed -E '/^((ingress|egress|listed)[46]|floating_egress)$/d' <<<"$rest")
+	nft_loads_lists || rest=$(sed -E '/^((ingress|egress|listed)[46]|floating_egress|listed_bridges)$/d' <<<"$rest")
 	[[ -z $rest ]] || fail "not in use: $rest"
 	firewall_check c1 a
 	assert_silent

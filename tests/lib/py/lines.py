@@ -219,7 +219,7 @@ service update --rollback s
 service update --u
 service update --detach=false -dq -dt 5 --frob
 service update --f --o stop-first --frob
-service logs s
+service logs
 service rollback s
 service update --constraint-add x s
 service scale

@@ -129,7 +129,7 @@ remove_protection() {
 		on_host $host sh -ec '
 			nft flush ruleset
 			sysctl -qw net.ipv4.conf.all.route_localnet=1
-			for bridge in $(ip -brief link show type bridge | cut -d " " -f 1); do tc qdisc delete dev $bridge clsact || :; done
+			for link in $({ ip -brief link show type bridge; ip -brief link show type vxlan; } | cut -d " " -f 1); do tc qdisc delete dev $link clsact || :; done
 			ip -brief link show type bridge_slave | sed "s/[@ ].*//; s/.*/link set dev & isolated off/" | bridge -batch -' || return
 	done
 	on_host b ip route replace default via "$(host_ip a)" && on_host b ip route replace default via "$(host_ip6 a)"

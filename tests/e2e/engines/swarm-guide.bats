@@ -73,7 +73,7 @@ scraped_has() { on_host second curl -s --noproxy '*' "http://$(host_ip first):97
 	ssh_knows first second admin
 
 	type_steps 1. 2.
-	for host in first second third; do wait_for docker_has "$host" front && wait_for docker_has "$host" back; done
+	for host in first second third; do wait_for docker_has "$host" front; wait_for docker_has "$host" back; done
 	type_steps 2. 3.
 	wait_for site_says third $'app 1\nrows'
 	docker first ps -aq >"$BATS_TEST_TMPDIR/tasks"

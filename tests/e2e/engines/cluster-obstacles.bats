@@ -76,6 +76,7 @@ has_driver() { [[ $(heddle b network inspect -f '{{.Driver}}' "$1") == "$2" ]]; 
 	is_quiet create -d overlay --internal --subnet 10.81.0.0/24 web
 	wait_for docker_has b web
 	run_on b app web -p 8080:80 --stop-signal KILL
+	repair_watch b
 
 	warns "Docker's entry is still internal" update --internal=false web
 	doctor_has a note 'is still internal'

@@ -143,11 +143,10 @@ config_is_applied() { netd_ask a config.changes | jq_true '.changes == [] and (h
 	[[ $(netd_ask a status | jq -r .cluster.address) == 10.99.0.77:* ]]
 
 	write_config 'advertise = 10.99.0.77' 'encrypt = all'
-	capture on_machine a heddle network create --driver overlay vault
-	run_advice "$errout"
-	wait_for config_is_applied
-	on_machine a sh -c 'heddle network rm vault && heddle network create --driver overlay vault'
+	on_machine a heddle network create --driver overlay vault
 	[[ $(network_inspect a vault | jq -r .options.encrypted) == true ]]
+	on_machine a sh -c "$(config_fix)"
+	wait_for config_is_applied
 
 	local pid fix
 	pid=$(property MainPID)

@@ -434,7 +434,7 @@ static int update(const char *image)
 	struct rolling_update u = { .service_inspect = service,
 				    .command = command,
 				    .force = world.force,
-				    .stop_first = world.stop_first,
+				    .order = world.stop_first ? "stop-first" : "start-first",
 				    .drain_timeout_s = 60,
 				    .quiet = true };
 	struct err e = { 0 };

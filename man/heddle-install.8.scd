@@ -215,7 +215,7 @@ The wrappers run the runc or crun in PATH. With Podman and containerd, the comma
 
 *Docker*
 	The setting is in _/etc/docker/daemon.json_. *--write* adds the runtime _heddle-runc_ and makes it the default. The file's other settings
-	stay, but it is indented anew. The command refuses a default runtime other than runc.
+	stay, but the file is reformatted. The command refuses a default runtime other than runc.
 	The setting applies only to containers that are created later.
 
 	Those containers start only while dockerd has a runtime named _heddle-runc_. *--drain --undo* therefore makes runc the default, and keeps

@@ -23,7 +23,7 @@ struct prefixed_program {
 };
 
 /*
- * Run @n @programs without input, until all have ended or nobody reads the output.  Their standard
+ * Run @n @programs without input, until all have exited or stdout is closed.  Their standard
  * output and error stay apart.  They get SIGTERM if this process ends.
  */
 void prefixed_output_run(struct prefixed_program *programs, size_t n);

@@ -40,7 +40,7 @@ struct port_mapping {
 	bool engine_forwards_without_dnat;
 	/* "inputRules": the engine's firewall is off, so the host's input rules decide who reaches it */
 	bool obeys_input_rules;
-	/* "inputRulesIPv6": the same for IPv6 alone; portmappings_parse() turns it into the former */
+	/* "inputRulesIPv6": the same for IPv6 alone; portmappings_parse() maps it to @obeys_input_rules */
 	bool ipv6_obeys_input_rules;
 };
 

@@ -20,6 +20,7 @@
 #define INGRESS_HANDLE	TC_H_MAKE(0xffffu << 16, 0)
 #define CLSACT_INGRESS	TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS)
 #define FILTER_PRIORITY 1
+#define MIRROR_PRIORITY 0xfff1u /* after the filters of other tools, which may drop the packet */
 
 #define NS_PER_TICK 64 /* PSCHED_SHIFT of net/pkt_sched.h, unchanged since 2009 */
 #define NS_PER_S    1000000000u
@@ -123,18 +124,25 @@ static void tc_put_filter_header(struct nlmsghdr *req, int index, uint32_t paren
 	mnl_attr_put_strz(req, TCA_KIND, kind);
 }
 
-void tc_put_drop_all(struct nl *nl, int index)
+static void put_clsact(struct nl *nl, int index)
 {
-	static const struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, TC_ACT_SHOT);
 	struct nlmsghdr *req = nl_put(nl, RTM_NEWQDISC, NLM_F_CREATE,
 				      "add a clsact qdisc to interface number %d", index);
 
 	tc_put_header(req, index, TC_H_CLSACT, INGRESS_HANDLE);
 	mnl_attr_put_strz(req, TCA_KIND, "clsact");
+}
+
+void tc_put_drop_all(struct nl *nl, int index)
+{
+	static const struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, TC_ACT_SHOT);
+
+	put_clsact(nl, index);
 	for (uint32_t hook = TC_H_MIN_INGRESS; hook <= TC_H_MIN_EGRESS; hook++) {
+		struct nlmsghdr *req = nl_put(nl, RTM_NEWTFILTER, NLM_F_CREATE,
+					      "close interface number %d", index);
 		struct nlattr *options;
 
-		req = nl_put(nl, RTM_NEWTFILTER, NLM_F_CREATE, "close interface number %d", index);
 		tc_put_filter_header(req, index, TC_H_MAKE(TC_H_CLSACT, hook), 1, "bpf");
 		options = mnl_attr_nest_start(req, TCA_OPTIONS);
 		mnl_attr_put_u16(req, TCA_BPF_OPS_LEN, 1);
@@ -142,6 +150,54 @@ void tc_put_drop_all(struct nl *nl, int index)
 		mnl_attr_put_u32(req, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);
 		mnl_attr_nest_end(req, options);
 	}
+}
+
+/* Append the attribute @type, a list of one mirred action. */
+static void put_mirred_action(struct nlmsghdr *req, uint16_t type, const struct tc_mirred *parms)
+{
+	struct nlattr *actions = mnl_attr_nest_start(req, type);
+	struct nlattr *first = mnl_attr_nest_start(req, 1), *mirred;
+
+	mnl_attr_put_strz(req, TCA_ACT_KIND, "mirred");
+	mirred = mnl_attr_nest_start(req, TCA_ACT_OPTIONS);
+	mnl_attr_put(req, TCA_MIRRED_PARMS, sizeof(*parms), parms);
+	mnl_attr_nest_end(req, mirred);
+	mnl_attr_nest_end(req, first);
+	mnl_attr_nest_end(req, actions);
+}
+
+static struct nlmsghdr *put_mirror_request(struct nl *nl, uint16_t type, uint16_t flags, int index)
+{
+	struct nlmsghdr *req = nl_put(nl, type, flags, "mirror of interface number %d", index);
+	struct tcmsg *tcm = mnl_nlmsg_get_payload(req);
+
+	tc_put_filter_header(req, index, CLSACT_INGRESS, 1, "bpf");
+	tcm->tcm_info = TC_H_MAKE(MIRROR_PRIORITY << 16, htons(ETH_P_ALL));
+
+	return req;
+}
+
+void tc_put_del_ingress_mirror(struct nl *nl, int index)
+{
+	(void)put_mirror_request(nl, RTM_DELTFILTER, 0, index);
+}
+
+void tc_put_ingress_mirror(struct nl *nl, int index, const struct sock_filter *program, uint16_t n,
+			   int target)
+{
+	const struct tc_mirred parms = { .action = TC_ACT_UNSPEC,
+					 .eaction = TCA_INGRESS_MIRROR,
+					 .ifindex = (uint32_t)target };
+	struct nlattr *options;
+	struct nlmsghdr *req;
+
+	put_clsact(nl, index);
+	req = put_mirror_request(nl, RTM_NEWTFILTER, NLM_F_CREATE, index);
+	options = mnl_attr_nest_start(req, TCA_OPTIONS);
+	mnl_attr_put_u16(req, TCA_BPF_OPS_LEN, n);
+	mnl_attr_put(req, TCA_BPF_OPS, n * sizeof(*program), program);
+	put_mirred_action(req, TCA_BPF_ACT, &parms);
+	mnl_attr_nest_end(req, options);
 }
 
 static void tc_put_mirred(struct nl *nl, int index, bool has_clsact, int target, int eaction)
@@ -158,20 +214,13 @@ static void tc_put_mirred(struct nl *nl, int index, bool has_clsact, int target,
 	};
 	struct nlmsghdr *req = nl_put(nl, RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL,
 				      "redirect interface number %d to number %d", index, target);
-	struct nlattr *options, *actions, *first, *mirred;
+	struct nlattr *options;
 
 	tc_put_filter_header(req, index, has_clsact ? CLSACT_INGRESS : INGRESS_HANDLE, 0, "u32");
 	options = mnl_attr_nest_start(req, TCA_OPTIONS);
 	mnl_attr_put_u32(req, TCA_U32_CLASSID, TC_H_MAKE(1 << 16, 1));
 	mnl_attr_put(req, TCA_U32_SEL, sizeof(match_all.bytes), &match_all);
-	actions = mnl_attr_nest_start(req, TCA_U32_ACT);
-	first = mnl_attr_nest_start(req, 1);
-	mnl_attr_put_strz(req, TCA_ACT_KIND, "mirred");
-	mirred = mnl_attr_nest_start(req, TCA_ACT_OPTIONS);
-	mnl_attr_put(req, TCA_MIRRED_PARMS, sizeof(parms), &parms);
-	mnl_attr_nest_end(req, mirred);
-	mnl_attr_nest_end(req, first);
-	mnl_attr_nest_end(req, actions);
+	put_mirred_action(req, TCA_U32_ACT, &parms);
 	mnl_attr_nest_end(req, options);
 }
 

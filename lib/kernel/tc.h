@@ -26,6 +26,7 @@
 
 struct err;
 struct nl;
+struct sock_filter;
 
 /* A token bucket, in bytes. */
 struct tc_tbf {
@@ -52,6 +53,13 @@ void tc_put_ingress(struct nl *nl, int index);
 void tc_put_redirect(struct nl *nl, int index, bool has_clsact, int target);
 /* Redirect the ingress of @index, which has an ingress qdisc, to the ingress of @target. */
 void tc_put_ingress_redirect(struct nl *nl, int index, int target);
+/*
+ * Copy to the ingress of @target what @index receives and the classic BPF @program matches.  The copy has
+ * no conntrack entry.  A clsact qdisc is added unless it exists, and an earlier such filter is replaced.
+ */
+void tc_put_ingress_mirror(struct nl *nl, int index, const struct sock_filter *program, uint16_t n,
+			   int target);
+void tc_put_del_ingress_mirror(struct nl *nl, int index); /* its qdisc stays */
 
 /* Drop all that the interface sends and receives, by filters of a clsact qdisc.  Both are added unless they exist. */
 void tc_put_drop_all(struct nl *nl, int index);

@@ -299,12 +299,40 @@ hop_finding() {
 }
 HOP_LOST='probes do not cross WireGuard of published ports (UDP port 51840, route "10.99.0.0/24 dev eth0") after its handshake: accept UDP port 4789 on heddle-wg0 and heddle-wg1'
 
-# publish_vault: port 8080 leads to a task on b, and a has no container in its network
+# publish_vault [NETWORK-OPTION…]: port 8080 leads to a task on b, and a has no container in its network
 publish_vault() {
-	heddle a network create --scope swarm -o encrypted vault
+	heddle a network create --scope swarm -o encrypted "$@" vault
 	network_everywhere vault a b
 	task vault shop
-	heddle a service create --network vault -p 8080:80 shop
+	heddle a service create --network vault -p 8080:80 -p 8080:80/udp shop
+}
+
+@test "the unreachable route to the network stops neither replies at rp_filter nor ICMP errors to the task" {
+	# learns_mtu FAMILY ADDRESS
+	learns_mtu() {
+		printf 'secret%.0s' {1..215} | on_host outside socat -u - "UDP:$2:8080"
+		[[ $(in_container b shop-task ip "-$1" route show cache) == *'mtu 1280'* ]]
+	}
+	cluster_start a b
+	host_start outside
+	gateway_answers a
+	on_host a sysctl -qw net.ipv4.conf.all.rp_filter=1
+	publish_vault --ipv6
+	capture_start
+	wait_for echoes secret "TCP:$(host_ip a):8080" on_host outside
+	echoes secret "TCP:$(host_ip a):8080" on_host a
+	echoes secret TCP:127.0.0.1:8080 on_host a
+	heddle a network create local
+	container_attach a client --network local
+	echoes secret "TCP:$(host_ip a):8080" in_container a client
+
+	on_host a ip route add "$(host_ip outside)" dev eth0 mtu lock 1280
+	on_host a ip route add "$(host_ip6 outside)" dev eth0 mtu lock 1280
+	daemon_start b udp ip netns exec shop-task socat UDP6-RECVFROM:80,fork PIPE
+	wait_for learns_mtu 4 "$(host_ip a)"
+	wait_for learns_mtu 6 "[$(host_ip6 a)]"
+	wire_is_clean last
+	[[ $(on_host a ip route get "$(container_address b shop-task 4)" 2>&1) == *'No route to host'* ]]
 }
 
 # bats test_tags=kernel

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host/attachments/result-cache.h"
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
 #include "host/why/why.h"
@@ -44,6 +45,23 @@ const struct network *find_network_by_ip(const struct why *w, const struct ip_ad
 			return &w->store.networks[i];
 
 	return NULL;
+}
+
+bool is_dynamic_container_address(const struct why *w, const struct ip_addr *ip)
+{
+	const struct inventory_endpoint *ep = find_attachment_by_ip(w, ip);
+	const struct network *net = find_network_by_ip(w, ip);
+	const struct inventory_container *c;
+
+	if (!ep && net && net->scope == NETWORK_SWARM)
+		inventory_add_remote_containers(w);
+	c = inventory_get_container_by_ip(w, ip);
+	if (!c || inventory_has_static_ip(c, ip))
+		return false;
+
+	/* An engine's driver also requests the addresses that the engine has chosen. */
+	return c->inspected || !ep || !ep->cache_entry ||
+	       !json_object_get(ep->cache_entry->capability_args, "ips");
 }
 
 /* Whether @ip is an address of heddle's DNS server, port relay, routing mesh or tunnels. */

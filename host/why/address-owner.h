@@ -21,6 +21,8 @@ const struct network *find_network_by_ip(const struct why *w, const struct ip_ad
  * Whether a host interface of @kind has @ip or, unless @must_own_address, an address in its subnet.
  */
 bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool must_own_address);
+/* Whether a container has @ip, and is not known to get it again at its next start. */
+bool is_dynamic_container_address(const struct why *w, const struct ip_addr *ip);
 /* Opens the container of any engine that has @ip. Return: whether there is one. */
 bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct why_end_point *ret);
 

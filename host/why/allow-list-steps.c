@@ -13,12 +13,14 @@
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
+#include "host/why/fix-effects.h"
 #include "host/why/other-networks.h"
 #include "host/why/tunnel-only.h"
 #include "host/why/verdict.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
+#include "lib/base/text.h"
 #include "lib/firewall/forward/flush-guard.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/lists/allow-log.h"
@@ -213,6 +215,7 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	const char *option = allow_option_name(direction);
 	const struct allow_entry entry = allow_suggest_entry(f, name), *exception;
+	const bool is_name_typed = name && w->is_target_ip_from_dns; /* and not from a log */
 	char text[ALLOW_ENTRY_STRLEN];
 
 	allow_conf_get_list(net->conflist, direction, &list);
@@ -234,9 +237,9 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 	exception = allow_list_find_exception(&list, f);
 	if (!exception && direction == ALLOW_INGRESS)
 		return blame_unlisted_client(w, net, &list, *f);
-	if (!exception &&
-	    ((!name && blame_expiry(w, net, &list, f)) || diagnose_tunnel_flow(w, net, &list, f) ||
-	     (name && offer_lan_name(w, net, f, name))))
+	if (!exception && ((!is_name_typed && blame_expiry(w, net, &list, f)) ||
+			   diagnose_tunnel_flow(w, net, &list, f) ||
+			   (is_name_typed && offer_lan_name(w, net, f, name))))
 		return true;
 	if (!exception && f->port == DNS_PORT && w->probe_name_in_messages)
 		return blame_unlisted_dns_server(w, net, &f->peer,
@@ -244,6 +247,37 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 
 	return why_blame(w, exception ? CAUSE_ALLOW_LIST_EXCEPTS : CAUSE_NOT_ON_ALLOW_LIST, option,
 			 net->name, allow_entry_format(exception ?: &entry, text));
+}
+
+/* Whether the egress list of @net would allow @f.  @name: has resolved to its peer; or NULL. */
+static bool would_allow(const struct network *net, const struct allow_flow *f, const char *name)
+{
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+
+	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &list);
+	for (size_t i = 0; name && i < list.count; i++)
+		if (allow_entry_matches_name(&list.entries[i], name) &&
+		    allow_name_could_permit(&list.entries[i], f))
+			return !allow_list_find_exception(&list, f);
+
+	return list.restricts_traffic && allow_list_permits(&list, f);
+}
+
+/* Appends to the cause that another network of the client than @refusing lists the target. */
+static void note_other_list(struct why *w, const struct network *refusing,
+			    const struct allow_flow *f, const char *name)
+{
+	const struct inventory_endpoint *ep;
+
+	for (size_t cursor = 0; (ep = next_container_attachment(w, w->client.name, &cursor));) {
+		const struct network *net = store_network_by_name(&w->store, ep->network);
+
+		if (net && net != refusing && !net->internal && would_allow(net, f, name))
+			text_append(w->cause, sizeof(w->cause), "; ",
+				    "the list of network %s would allow it, but %s routes it "
+				    "through %s",
+				    net->name, w->client.name, refusing->name);
+	}
 }
 
 bool diagnose_allow_list_rule(struct why *w)
@@ -256,6 +290,7 @@ bool diagnose_allow_list_rule(struct why *w)
 	struct allow_flow f = { .peer = is_ingress ? w->probe_packet.src : w->probe_packet.dst,
 				.protocol = w->probe_packet.proto,
 				.port = w->probe_packet.dport };
+	const char *name = !is_ingress && w->is_target_ip_from_dns ? w->target_host : NULL;
 	AUTO(nl_closep) struct nl *route_nl = NULL;
 	const struct network *net;
 
@@ -273,19 +308,56 @@ bool diagnose_allow_list_rule(struct why *w)
 		f.dnat_port = w->dnat_port;
 	}
 
-	(void)blame_list(w, net, direction, &f,
-			 !is_ingress && w->is_target_ip_from_dns ? w->target_host : NULL);
-	if (!is_ingress)
+	(void)blame_list(w, net, direction, &f, name);
+	if (!is_ingress) {
+		note_other_list(w, net, &f, name);
 		note_list_bypass(w);
+	}
 
 	return true;
+}
+
+/* The egress list of @net does not let the client resolve w->target_host.  @entry: that name, parsed */
+static bool blame_unlisted_name(struct why *w, const struct network *net, struct allow_entry entry)
+{
+	AUTO(allow_list_clear) struct allow_list list = { 0 };
+	char text[ALLOW_ENTRY_STRLEN];
+
+	entry.protocol = w->target_port ? w->proto : 0;
+	entry.first_port = entry.last_port = w->target_port;
+	/* An entry for the name would allow its addresses beside the tunnel, too. */
+	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &list);
+	if (allow_list_relies_on_devices(&list))
+		entry = (struct allow_entry){ .kind = ALLOW_DNS };
+
+	return why_blame(w, CAUSE_NAME_NOT_ON_ALLOW_LIST, net->name,
+			 allow_entry_format(&entry, text));
+}
+
+/* Ends the diagnosis of a logged refusal.  A container chooses the name in it, so only a plain one counts. */
+static bool blame_logged_event(struct why *w, const struct network *net,
+			       enum allow_direction direction, const struct allow_flow *f,
+			       const struct allow_log_entry *event)
+{
+	struct allow_entry entry;
+	const bool has_name = *event->dns_name != '*' &&
+			      allow_entry_parse(event->dns_name, ALLOW_EGRESS, &entry, NULL) == 0 &&
+			      entry.kind == ALLOW_NAME && strcmp(entry.name, event->dns_name) == 0;
+
+	if (event->kind != ALLOW_LOG_LOOKUP)
+		return blame_list(w, net, direction, f, has_name ? event->dns_name : NULL);
+	snprintf(w->client.name, sizeof(w->client.name), "%s",
+		 *event->container.name ? event->container.name : "the container");
+	snprintf(w->target_host, sizeof(w->target_host), "%s", event->dns_name);
+
+	return has_name && blame_unlisted_name(w, net, entry);
 }
 
 json_t *why_explain_list_refusal(const struct host_conf *host_conf, const char *network,
 				 const struct allow_log_entry *event)
 {
-	const enum allow_direction direction = event->kind == ALLOW_LOG_EGRESS ? ALLOW_EGRESS
-									       : ALLOW_INGRESS;
+	const enum allow_direction direction = event->kind == ALLOW_LOG_INGRESS ? ALLOW_INGRESS
+										: ALLOW_EGRESS;
 	struct allow_flow f = { .peer = event->peer,
 				.protocol = event->protocol,
 				.port = event->port };
@@ -299,18 +371,17 @@ json_t *why_explain_list_refusal(const struct host_conf *host_conf, const char *
 
 	if (store_load(host_conf, NULL, &w.store, NULL) == 0)
 		net = store_network_by_name(&w.store, network);
-	if (direction == ALLOW_EGRESS && nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0)
+	if (event->kind == ALLOW_LOG_EGRESS && nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0)
 		allow_flow_locate(route_nl, &f, false);
 	if (net && f.peer_location == ALLOW_PLACE_HOST &&
 	    allow_refusals_need_all_attachments(net) &&
 	    inventory_load_attachments(host_conf, &w.store, &w.inventory, NULL) == 0)
 		allow_refusals_find_dnat_target(net, &w.inventory, &f);
-	/* By address: a container chooses the names in the log. */
-	if (net && blame_list(&w, net, direction, &f, NULL))
-		answer = json_pack("{s:s, s:s, s:o, s:o}", "Network", network, "List",
+	if (net && blame_logged_event(&w, net, direction, &f, event))
+		answer = json_pack("{s:s, s:s, s:o, s:o, s:s*}", "Network", network, "List",
 				   allow_option_name(direction), "cause",
 				   escape_to_json_string(w.cause), "fix",
-				   escape_to_json_string(w.fix));
+				   escape_to_json_string(w.fix), "opens", fix_get_opening(w.fix));
 	inventory_clear_attachments(&w.inventory);
 	store_clear(&w.store);
 
@@ -331,10 +402,8 @@ static bool lets_resolve(const struct network *net, const char *name)
 
 bool diagnose_unlisted_name(struct why *w)
 {
-	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	const struct network *restricted_net = NULL;
 	const struct inventory_endpoint *ep;
-	char text[ALLOW_ENTRY_STRLEN];
 	struct allow_entry entry;
 	size_t cursor = 0;
 
@@ -351,17 +420,8 @@ bool diagnose_unlisted_name(struct why *w)
 			return false;
 		restricted_net = net;
 	}
-	if (!restricted_net)
-		return false;
-	entry.protocol = w->target_port ? w->proto : 0;
-	entry.first_port = entry.last_port = w->target_port;
-	/* An entry for the name would allow its addresses beside the tunnel, too. */
-	allow_conf_get_list(restricted_net->conflist, ALLOW_EGRESS, &list);
-	if (allow_list_relies_on_devices(&list))
-		entry = (struct allow_entry){ .kind = ALLOW_DNS };
 
-	return why_blame(w, CAUSE_NAME_NOT_ON_ALLOW_LIST, restricted_net->name,
-			 allow_entry_format(&entry, text));
+	return restricted_net && blame_unlisted_name(w, restricted_net, entry);
 }
 
 static int count_address(const struct nft_elem *, void *n)

@@ -20,8 +20,9 @@ bool is_allow_list_rule(const struct trace_drop *d);
 bool is_name_entry_full(struct nl *nft, const char *network, const struct allow_entry *entry);
 
 /*
- * Explains a refused connection in the log of @network, without a probe.  Return: an object with
- * "Network", "List", and why's "cause" and "fix", owned by the caller; NULL if the network is gone.
+ * Explains a refused connection or lookup in the log of @network, without a probe.  Return: an object
+ * with "Network", "List", and why's "cause", "fix" and "opens", owned by the caller; NULL if the network
+ * is gone, or no entry could allow the name that was looked up.
  */
 json_t *why_explain_list_refusal(const struct host_conf *host_conf, const char *network,
 				 const struct allow_log_entry *event);

@@ -2,8 +2,9 @@
 /*
  * blame-rule - see blame-rule.h
  *
- * A suggested fix accepts only this connection, and names its source. It never opens a whole chain, stops a firewall or
- * flushes rules.
+ * A suggested fix accepts only this connection, also after its containers have restarted, and names its source. It
+ * never opens a whole chain, stops a firewall or flushes rules.  If the chain drops everything else, a second rule
+ * accepts the replies.
  */
 #include "host/why/blame-rule.h"
 
@@ -11,20 +12,28 @@
 #include <limits.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter_ipv4.h>
+#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "host/attachments/result-cache.h"
+#include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/probe.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/addr.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/network/driver-options.h"
+#include "lib/network/network.h"
 
 #define RULE_SHOWN 200 /* characters of a rule that may list thousands of addresses */
 
@@ -90,15 +99,65 @@ bool is_on_host_subnet(const struct ip_addr *ip, struct ip_net *ret)
 	return false;
 }
 
+static bool has_rootless_container(const struct why *w, const struct network *net)
+{
+	for (size_t i = 0; i < w->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = w->inventory.endpoints[i];
+
+		if (ep->cache_entry && cache_entry_owner_uid(ep->cache_entry) &&
+		    strcmp(ep->network, net->name) == 0)
+			return true;
+	}
+
+	return false;
+}
+
+bool find_container_subnet(const struct why *w, const struct ip_addr *ip, struct ip_net *ret)
+{
+	const struct network *net = find_network_by_ip(w, ip);
+	AUTO(nl_closep) struct nl *nl = NULL;
+	char bridge[IFNAMSIZ];
+
+	if (net && (net->has_preexisting_bridge || !driver_options_get(net).icc ||
+		    has_rootless_container(w, net)))
+		return false;
+	if (net && net->scope == NETWORK_SWARM) {
+		*ret = network_find_subnet(net, ip)->subnet;
+		return true;
+	}
+
+	if (!is_on_host_subnet(ip, ret) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    !if_indextoname((unsigned int)route_find_connected_link(nl, ip, NULL), bridge))
+		return false;
+	if (net && net->origin == NETWORK_OURS)
+		return strcmp(net->driver, "bridge") == 0;
+
+	/* A bridge of another name may be the LAN's. */
+	return engine_bridge_has_name(BRIDGE_OF_ANY, bridge) ||
+	       (is_heddle_ifname(bridge) && host_has_link_for_ip("bridge", ip, false));
+}
+
 const char *why_format_rule_address(const struct why *w, const struct ip_addr *ip,
 				    char buf[IP_NET_STRLEN])
 {
-	struct ip_net lan;
+	struct ip_net subnet;
 
-	if (!is_simulated_client(w, ip))
+	if (is_simulated_client(w, ip))
+		return is_on_host_subnet(ip, &subnet) ? ip_net_str(&subnet, buf) : "CLIENT";
+	if (find_container_subnet(w, ip, &subnet) && is_dynamic_container_address(w, ip))
+		return ip_net_str(&subnet, buf);
+
+	return ip_str(ip, buf);
+}
+
+/* A rule inside a container ends with that container, so it gains little from a subnet. */
+static const char *format_match(const struct why *w, const struct suggested_rule *rule,
+				const struct ip_addr *ip, char buf[IP_NET_STRLEN])
+{
+	if (rule->exec_prefix && *rule->exec_prefix && !is_simulated_client(w, ip))
 		return ip_str(ip, buf);
 
-	return is_on_host_subnet(ip, &lan) ? ip_net_str(&lan, buf) : "CLIENT";
+	return why_format_rule_address(w, ip, buf);
 }
 
 struct trace_headers get_request_at_rule(const struct why *w, const struct trace_drop *d)
@@ -152,10 +211,10 @@ static bool is_before_conntrack(const struct why *w, const struct suggested_rule
 static char *suggest_stateless_reply_rule(const struct why *w, struct suggested_rule rule)
 {
 	const struct trace_headers *reply = &rule.traced_drop->headers;
-	char from[IP_STRLEN], to[IP_NET_STRLEN];
+	char from[IP_NET_STRLEN], to[IP_NET_STRLEN];
 
-	rule.saddr = ip_str(&reply->src, from);
-	rule.daddr = why_format_rule_address(w, &reply->dst, to);
+	rule.saddr = format_match(w, &rule, &reply->src, from);
+	rule.daddr = format_match(w, &rule, &reply->dst, to);
 	rule.proto = reply->proto;
 	rule.sport = reply->sport;
 	rule.excludes_syn = reply->proto == IPPROTO_TCP;
@@ -167,14 +226,23 @@ char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, b
 {
 	const struct trace_drop *d = rule.traced_drop;
 	const struct trace_headers request = get_request_at_rule(w, d);
-	char from[IP_NET_STRLEN], to[IP_STRLEN];
+	/* A container that connects to its own published port also replies, to a translated address. */
+	const bool is_reply_inside = d->is_reply && d->headers.proto == request.proto &&
+				     rule.exec_prefix && *rule.exec_prefix;
+	char from[IP_NET_STRLEN], to[IP_NET_STRLEN];
 	struct suggested_rule replies;
 
 	rule.family = request.dst.family;
 	replies = rule;
 	replies.saddr = NULL; /* the caller's is the client, to which the replies go */
-	rule.saddr = rule.saddr ?: why_format_rule_address(w, &request.src, from);
-	rule.daddr = ip_str(&request.dst, to);
+	if (!rule.saddr)
+		rule.saddr = format_match(w, &rule,
+					  is_reply_inside ? &d->headers.dst : &request.src, from);
+	rule.daddr = format_match(w, &rule, &request.dst, to);
+	/* Other containers of the subnet may publish the same port of theirs. */
+	if (strchr(rule.daddr, '/') && w->is_published_port && !rule.exec_prefix &&
+	    !is_before_conntrack(w, &rule))
+		rule.ct_orig_dport = w->target_port;
 	rule.proto = request.proto;
 	rule.dport = request.dport;
 	/* ufw's own rules accept all replies. */

@@ -135,9 +135,17 @@ static char *format_join_network(const struct inventory_container *c, const char
 	const char *hint =
 		key ? "" : "; if the file does not declare that network, do so with external: true";
 
-	json_object_foreach(c->aliases_by_network, name, aliases)
-		text_append(current_networks, sizeof(current_networks), ", ", "%s",
-			    get_project_network_key(c, name) ?: name);
+	json_object_foreach(c->aliases_by_network, name, aliases) {
+		const char *present = get_project_network_key(c, name) ?: name;
+
+		if (present != name && strcmp(present, network) == 0)
+			return fix_format(
+				"Compose has created {1} in place of the network {2}. In "
+				"compose.yaml, declare {2} with only external: true, which "
+				"moves all services of {1} to that network",
+				name, network);
+		text_append(current_networks, sizeof(current_networks), ", ", "%s", present);
+	}
 
 	return fix_format("Add {1} to networks of the service {2} in compose.yaml{3}{4}{=5}",
 			  key ?: network, c->compose_service, *current_networks ? ", next to " : "",

@@ -85,6 +85,7 @@ const struct inventory_container *why_get_client_container(const struct why *w);
 const char *why_get_container_engine(const struct why *w, const struct why_end_point *point);
 const struct inventory_container *inventory_get_container_by_ip(const struct why *w,
 								const struct ip_addr *ip);
+bool inventory_has_static_ip(const struct inventory_container *c, const struct ip_addr *ip);
 /* The container whose network namespace @c uses: @c itself, unless it has joined another's. */
 const struct inventory_container *inventory_get_netns_owner(const struct why *w,
 							    const struct inventory_container *c);

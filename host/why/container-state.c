@@ -11,6 +11,7 @@
 #include "host/networks/ownership.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
+#include "host/why/cluster-request.h"
 #include "host/why/confined-file-read.h"
 #include "host/why/container-inventory.h"
 #include "host/why/docker-host-state.h"
@@ -21,6 +22,7 @@
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/text.h"
@@ -618,6 +620,18 @@ static bool explain_dns_on_shared_network(struct why *w, const struct inventory_
 static bool explain_name_lookup_from_host(struct why *w, const struct inventory_container *c)
 {
 	const char *ip = json_string_value(json_array_get(c->addresses, 0)) ?: "";
+	const char *network = inventory_first_network(c);
+	AUTO_JSON json_t *service =
+		why_request_from_netd(w, "service.inspect",
+				      json_pack("{s:s}", "name", w->target_host));
+	struct ip_net vip;
+
+	if (*c->remote_node && !inventory_find_live_endpoint(&w->inventory, network))
+		return why_blame(w, CAUSE_OVERLAY_ABSENT, w->target_host, network);
+	if (ip_net_parse(json_string_value(json_array_get(json_object_get(service, "vips"), 0))
+				 ?: "",
+			 &vip) == 0)
+		return why_blame(w, CAUSE_NAME_OF_SERVICE, cause_arg_ip(&vip.addr));
 
 	return why_blame(w, w->client.pid ? CAUSE_NAME_HOST_MODE : CAUSE_NAME_OF_CONTAINER, ip);
 }

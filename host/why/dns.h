@@ -12,6 +12,9 @@ bool diagnose_name_resolution(struct why *w);
 /* After a failure: a container has the name, but it has resolved to another address. */
 bool diagnose_shadowed_name(struct why *w);
 
+/* Adds to any verdict that the name leads to containers of several hosts, as if a database ran twice. */
+void note_name_on_several_hosts(struct why *w);
+
 /* Whether this host's resolver gives no address for @name.  False if the lookup cannot be made. */
 bool dns_is_unknown_to_host(const char *name);
 

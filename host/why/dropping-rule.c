@@ -37,17 +37,6 @@
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
-/* Whether the table of @d has @chain, which identifies the tool that set its policy. */
-static bool table_has_chain(const struct why *w, const struct trace_drop *d, const char *chain)
-{
-	const struct nft_table table = { d->family, d->table };
-	struct nft_chain_state state;
-	AUTO(nl_closep) struct nl *nl = NULL;
-
-	return netns_nl_open(w->host_netns, NETLINK_NETFILTER, &nl, NULL) == 0 &&
-	       nft_get_chain(nl, &(struct nft_chain){ &table, chain }, &state, NULL) > 0;
-}
-
 /* Client and server are on a network with enable_icc=false. */
 static bool diagnose_icc_off(struct why *w)
 {
@@ -116,10 +105,14 @@ static bool blame_unpublished_port(struct why *w, const char *rule_owner)
 static bool blame_heddle_rule(struct why *w, const char *verb, const char *traffic)
 {
 	const struct trace_drop *d = &w->probe_packet.drop;
+	const char *forwarding = d->family == NFPROTO_IPV6 ? "net.ipv6.conf.all.forwarding"
+							   : "net.ipv4.ip_forward";
 
 	if (d->family == NFPROTO_INET &&
 	    (strcmp(d->table, ROOTLESS_TABLE) == 0 || strcmp(d->table, PROXIES_TABLE) == 0))
 		return why_blame(w, CAUSE_USER_PROXY_CLOSED);
+	if (strcmp(d->table, TRANSIT_TABLE) == 0)
+		return why_blame(w, CAUSE_TRANSIT_CLOSED, forwarding, traffic);
 	if (d->family == NFPROTO_BRIDGE && strcmp(d->chain, "pinned") == 0 &&
 	    !repair_would_change_path(w, FIX_REPAIR))
 		return why_blame(w, CAUSE_ANTI_SPOOFING, traffic);
@@ -243,7 +236,7 @@ static bool diagnose_docker_policy(struct why *w, const char *traffic, const cha
 		return why_blame(w, CAUSE_DOCKER_POLICY_LEFT,
 				 d->family == NFPROTO_IPV6 ? "ip6tables" : "iptables");
 
-	if (!table_has_chain(w, d, "DOCKER-USER"))
+	if (!rule_table_has_chain(d, "DOCKER-USER"))
 		return false;
 	if (is_heddles && repair_would_change_path(w, FIX_REPAIR))
 		return why_blame(w, CAUSE_DOCKER_POLICY, traffic);
@@ -297,11 +290,7 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 		return why_blame(w, CAUSE_FIREWALLD_ZONE, verb, traffic, d->chain);
 	}
 	w->doctor_check = "forward-chains";
-	if (strncmp(d->chain, "ufw", 3) == 0 ||
-	    (d->by_chain_policy &&
-	     table_has_chain(w, d,
-			     d->family == NFPROTO_IPV6 ? "ufw6-before-forward"
-						       : "ufw-before-forward")))
+	if (rule_choose_tool(d) == RULE_TOOL_UFW)
 		return blame_ufw(w, verb);
 	if (diagnose_docker_policy(w, traffic, fix))
 		return true;

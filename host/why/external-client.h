@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* external-client - where a simulated client's packets arrive, and where its replies leave; see why.h */
+/*
+ * external-client - where a simulated client's packets arrive, and where its replies leave; see why.h
+ *
+ * The probe is injected on the interface that routes to the client's address; if only a default route covers the
+ * client, on the uplink that has the target address.  The reply is dropped after this host's last rule.  One that
+ * leaves by another interface is no proof of a fault, because asymmetric routing may work.
+ */
 #ifndef WHY_EXTERNAL_CLIENT_H
 #define WHY_EXTERNAL_CLIENT_H
 

@@ -82,6 +82,10 @@ const char *fix_get_safe_text(const char *fix)
 	if (strstr(fix, FIX_UNSAFE_CHAIN))
 		return "Add an exception for this traffic to that chain by hand. Its name, or the "
 		       "name of its table, is not safe to use in a command.";
+	if (strstr(fix, FIX_FIREWALLD_CHAIN))
+		return "On the host that drops it, add a rich rule for its source with "
+		       "firewall-cmd, once with --permanent and once without. For a tunnel, allow "
+		       "the service heddle from every other node.";
 	if (!escape_is_printable(fix))
 		return "Correct this by hand. The fix would contain a name that is not safe to use "
 		       "in a command.";

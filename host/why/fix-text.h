@@ -26,8 +26,9 @@
 
 #include "host/why/causes.h"
 
-#define FIX_UNSAFE_VALUE "\x1a"
-#define FIX_UNSAFE_CHAIN "\x18" /* in place of the names of a table and a chain */
+#define FIX_UNSAFE_VALUE    "\x1a"
+#define FIX_UNSAFE_CHAIN    "\x18" /* in place of the names of a table and a chain */
+#define FIX_FIREWALLD_CHAIN "\x19" /* in place of a rule for firewalld's table */
 
 /*
  * Builds a fix, or a part of one, for a cause whose fix is {1}: fix_format("docker restart {1}", name).

@@ -223,6 +223,8 @@ static bool explain_unpublished_port(struct why *w)
 		if ((!listening_container || listening_container == c) &&
 		    explain_other_host_port(w, c))
 			return true;
+	if (diagnose_swapped_service_port(w, listening_container))
+		return true;
 
 	if (listening_container)
 		return publish_blame(w, CAUSE_PORT_NOT_PUBLISHED_BY, listening_container->name, "",

@@ -200,6 +200,7 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool is_reply,
 	v->firewall_probes[is_reply].was_probed = true;
 	if (!v->firewall_probes[is_reply].is_dropped)
 		return false;
+	rule.tool = rule_choose_tool(d);
 	rule.is_local_source = d->is_locally_generated;
 	if (d->is_locally_generated)
 		rule.sport = (uint16_t)tunnel_port(self);

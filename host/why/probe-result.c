@@ -34,6 +34,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/interface/dad.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
@@ -270,8 +271,18 @@ static bool explain_unanswered_arp(struct why *w)
 	return why_blame(w, index > 0 ? CAUSE_NO_MACHINE : CAUSE_NO_ROUTER);
 }
 
+/* In a crash loop, the server gets a new MAC address at each start. */
+static bool explain_stale_mac(struct why *w)
+{
+	if (!diagnose_wrong_neighbour_mac(w))
+		return false;
+	(void)diagnose_container_restart_loop(w, inventory_get_container(w, w->server.name));
+
+	return true;
+}
+
 /* The engine writes the masquerade rules of its own networks. */
-static bool explain_not_masqueraded(struct why *w, bool host_gets_reply)
+bool diagnose_missing_masquerade(struct why *w, bool host_gets_reply)
 {
 	const char *from = cause_arg_ip(&w->probe_packet.src);
 	const char *engine = next_container_attachment(w, w->client.name, &(size_t){ 0 })
@@ -377,7 +388,7 @@ static bool diagnose_loss_beyond_host(struct why *w)
 	/* If the target ignores this host, too, masquerading would not help. */
 	if (ip_equal(&p->post_nat_src, &p->src))
 		return trial != HOST_NO_REPLY &&
-		       explain_not_masqueraded(w, trial == HOST_GETS_REPLY);
+		       diagnose_missing_masquerade(w, trial == HOST_GETS_REPLY);
 
 	return nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
 	       route_is_local_address(nl, &p->post_nat_src, NULL) == 0 && diagnose_snat(w);
@@ -484,7 +495,7 @@ static const struct explanation {
 	{ diagnose_allow_list_filter, ANY_SYMPTOM },
 	{ diagnose_forwarding_disabled, SILENT },
 	{ diagnose_client_vpn, SILENT | UNRESOLVED, .is_inferred = true },
-	{ diagnose_wrong_neighbour_mac, SILENT | UNRESOLVED | REFUSED_HERE },
+	{ explain_stale_mac, SILENT | UNRESOLVED | REFUSED_HERE },
 	{ diagnose_untraced_drop, SILENT },
 	{ diagnose_untracked_port, REFUSED_HERE },
 	{ diagnose_foreign_dnat, SILENT | ICMP_OF_HOST | REFUSED, .is_inferred = true },
@@ -602,6 +613,27 @@ static bool diagnose_leg(struct why *w)
 	return true;
 }
 
+/*
+ * heddle-ports gives other clients than this host a source outside the container's subnet, so their
+ * replies need a route.  A cause replaces @leg.
+ */
+static void check_route_to_relay(struct why *leg)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct ip_addr source;
+
+	(void)ip_parse(leg->target_ip.family == AF_INET ? RULESET_RELAY_SOURCE4
+							: RULESET_RELAY_SOURCE6,
+		       &source);
+	if (netns_nl_open(leg->server.netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    route_lookup_oif(nl, &leg->target_ip, &source, NULL) != 0)
+		return;
+	leg->client = leg->server;
+	leg->target_ip = source;
+	leg->probe_packet.send_errno = ENETUNREACH;
+	(void)diagnose_probe_send_error(leg);
+}
+
 bool diagnose_with_probe(struct why *w)
 {
 	struct why leg = why_get_last_leg(w);
@@ -609,7 +641,11 @@ bool diagnose_with_probe(struct why *w)
 	(void)diagnose_leg(w);
 	if (w->outcome != WHY_CONNECTS || !why_is_relayed(w))
 		return true;
+	if (!netns_same(w->client.netns, w->host_netns))
+		leg.probe_priority = RULESET_RELAY_FROM_OUTSIDE;
 	(void)diagnose_leg(&leg);
+	if (leg.probe_priority)
+		check_route_to_relay(&leg);
 	if (leg.outcome != WHY_CONNECTS)
 		(void)why_blame_as(w, leg.fix_traits, CAUSE_BEHIND_RELAY, leg.fix, leg.cause);
 	w->outcome = leg.outcome;

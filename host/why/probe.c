@@ -192,6 +192,20 @@ static void add_probe_containment_rules(struct nft_batch *b, const struct nft_ch
 			     v4 ? IPPROTO_ICMP : IPPROTO_ICMPV6, 8 * (8 + (v4 ? 20 : 40)), port);
 }
 
+/*
+ * Drops "fragmentation needed" or "packet too big" about a padded SYN, after all other rules of the sender.
+ * Its kernel would lower the path MTU to the target for ten minutes, also for a VXLAN tunnel to that address.
+ */
+static void drop_pmtu_error(struct nft_batch *b, const struct nft_chain *chain,
+			    const struct probe_session *run)
+{
+	nft_add_chain(b, chain, NULL);
+	nft_add_rule(b, chain, NULL,
+		     run->packet->dst.family == AF_INET ? "icmp type 3 @th,8,8 4 @th,256,32 %u drop"
+							: "icmpv6 type 2 @th,416,32 %u drop",
+		     ntohl(run->trace_match.seq));
+}
+
 static int start_trace_in_netns(struct probe_session *run, size_t i, struct err *e)
 {
 	const struct nft_table table = { NFPROTO_INET, run->table };
@@ -227,6 +241,8 @@ static int start_trace_in_netns(struct probe_session *run, size_t i, struct err 
 	nft_add_chain(&b, &chains[2], NULL);
 	if (i == run->host_ns || i == run->exit_ns)
 		add_probe_containment_rules(&b, &chains[2], run);
+	if (p->proto == IPPROTO_TCP && p->payload_len > 0 && i == 0)
+		drop_pmtu_error(&b, &chains[3], run);
 	if (p->proto == IPPROTO_UDP && p->traces_target_netns && i == run->target_ns) {
 		nft_add_chain(&b, &chains[3], NULL);
 		/* Trace events show only the packet's mark. */
@@ -394,6 +410,8 @@ static int open_probe_sockets(void *data, struct err *e)
 	if (run->raw_fd < 0 || run->icmp_fd < 0 ||
 	    bind(run->raw_fd, (struct sockaddr *)&addr, len) < 0)
 		return err_sys(e, errno, "open a raw socket");
+	if (p->priority)
+		(void)setsockopt(run->raw_fd, SOL_SOCKET, SO_PRIORITY, &p->priority, sizeof(int));
 	(void)setsockopt(run->raw_fd, v4 ? IPPROTO_IP : IPPROTO_IPV6,
 			 v4 ? IP_MTU_DISCOVER : IPV6_MTU_DISCOVER, &probe, sizeof(probe));
 	if (!v4)
@@ -873,6 +891,7 @@ void why_prepare_probe(struct why *w)
 		.dport = w->target_port,
 		/* The load balancer hashes the source port: stay with one task. */
 		.fixed_sport = w->is_target_service ? p->sport : 0,
+		.priority = w->probe_priority,
 		.proto = w->proto,
 		.timeout_ms = w->target_ip.family == AF_INET6 ? ANSWER6_MS : ANSWER_MS,
 		.is_sender_simulated = w->is_client_outside &&

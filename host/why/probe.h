@@ -43,6 +43,7 @@ struct packet {
 	uint16_t dport;
 	uint16_t fixed_sport;	  /* source port, even if in use; 0: a free one */
 	struct ip_addr fixed_src; /* source address; unset: chosen by routing */
+	int priority;		  /* SO_PRIORITY */
 	uint8_t proto;		  /* IPPROTO_TCP, IPPROTO_UDP */
 	size_t payload_len;	  /* payload bytes */
 	unsigned int timeout_ms;  /* timeout for the reply */

@@ -26,6 +26,7 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "lib/network/network.h"
 
 /* Accepts a number or a name from services(5). */
 static bool parse_port(const char *text, struct why *w)
@@ -199,6 +200,14 @@ static bool userns_owns_netns(int netns)
 	       stat("/proc/self/ns/user", &own_stat) == 0 && owner_stat.st_ino == own_stat.st_ino;
 }
 
+/* A service's VIP is a local address, which other machines do not reach. */
+static bool is_in_overlay(const struct why *w, const struct ip_addr *ip)
+{
+	const struct network *net = find_network_by_ip(w, ip);
+
+	return net && net->scope == NETWORK_SWARM;
+}
+
 /* The default client: "outside" for a port of this host, otherwise "host". */
 static const char *choose_default_client(const struct why *w)
 {
@@ -206,7 +215,7 @@ static const char *choose_default_client(const struct why *w)
 	struct ip_addr ip;
 
 	if (!*w->target_host ||
-	    (ip_parse(w->target_host, &ip) == 0 && !ip_is_loopback(&ip) &&
+	    (ip_parse(w->target_host, &ip) == 0 && !ip_is_loopback(&ip) && !is_in_overlay(w, &ip) &&
 	     nl_open(NETLINK_ROUTE, &nl, NULL) == 0 && route_is_local_address(nl, &ip, NULL) > 0))
 		return "outside";
 	return "host";

@@ -15,6 +15,7 @@
 #include "lib/firewall/nft/nft-trace.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ports/dnat.h"
+#include "lib/kernel/nl.h"
 
 struct trace_drop rule_make_filter_chain(uint8_t family, const char *chain)
 {
@@ -44,6 +45,27 @@ bool is_iptables_chain(const struct trace_drop *d)
 	return false;
 }
 
+bool rule_table_has_chain(const struct trace_drop *d, const char *chain)
+{
+	const struct nft_table table = { d->family, d->table };
+	struct nft_chain_state state;
+	AUTO(nl_closep) struct nl *nl = NULL;
+
+	return nl_open(NETLINK_NETFILTER, &nl, NULL) == 0 &&
+	       nft_get_chain(nl, &(struct nft_chain){ &table, chain }, &state, NULL) > 0;
+}
+
+enum rule_tool rule_choose_tool(const struct trace_drop *d)
+{
+	const char *chain = d->family == NFPROTO_IPV6 ? "ufw6-before-forward"
+						      : "ufw-before-forward";
+
+	if (strncmp(d->chain, "ufw", 3) == 0 ||
+	    (d->by_chain_policy && rule_table_has_chain(d, chain)))
+		return RULE_TOOL_UFW;
+	return RULE_TOOL_OF_CHAIN;
+}
+
 static const char *get_proto_name(const struct suggested_rule *rule)
 {
 	if (rule->proto == IPPROTO_ICMP)
@@ -54,7 +76,9 @@ static const char *get_proto_name(const struct suggested_rule *rule)
 
 static void write_interface(FILE *out, const char *keyword, const char *name)
 {
-	if (name)
+	if (name && strcmp(name, RULE_WIREGUARD_INTERFACES) == 0)
+		fprintf(out, *keyword == '-' ? " %s %s+" : " %s '%s*'", keyword, name);
+	else if (name)
 		fprintf(out, " %s %s", keyword,
 			fix_is_safe_nft_name(name) ? name : FIX_UNSAFE_VALUE);
 }
@@ -94,6 +118,8 @@ static void write_iptables_command(FILE *out, const struct suggested_rule *rule)
 		fputs(" -m conntrack --ctstate RELATED,ESTABLISHED", out);
 	if (rule->ct_orig_saddr)
 		fprintf(out, " --ctorigsrc %s", rule->ct_orig_saddr);
+	if (rule->ct_orig_dport)
+		fprintf(out, " -m conntrack --ctorigdstport %u", rule->ct_orig_dport);
 	if (rule->mark)
 		fprintf(out, " -m mark --mark 0x%x/0x%x", rule->mark, rule->mark);
 	fputs(rule->has_return_verdict ? " -j RETURN" : " -j ACCEPT", out);
@@ -135,6 +161,8 @@ static void write_nft_command(FILE *out, const struct suggested_rule *rule)
 		fputs(" ct state established,related", out);
 	if (rule->ct_orig_saddr)
 		fprintf(out, " ct original %s saddr %s", ip, rule->ct_orig_saddr);
+	if (rule->ct_orig_dport)
+		fprintf(out, " ct original proto-dst %u", rule->ct_orig_dport);
 	if (rule->mark)
 		fprintf(out, " meta mark and 0x%x == 0x%x", rule->mark, rule->mark);
 	fputs(rule->has_return_verdict ? " return" : " accept", out);
@@ -149,8 +177,13 @@ static void write_ufw_command(FILE *out, const struct suggested_rule *rule)
 	if (strstr(chain, "-user-"))
 		fputs(" prepend", out);
 	fputs(strcasestr(chain, "output") ? " allow out" : " allow", out);
-	fprintf(out, " proto %s from %s to %s port %u", get_proto_name(rule), rule->saddr,
-		rule->daddr, rule->dport);
+	fprintf(out, " proto %s from %s", get_proto_name(rule), rule->saddr ?: "any");
+	if (rule->sport)
+		fprintf(out, " port %u", rule->sport);
+	else
+		fprintf(out, " to %s port %u", rule->daddr ?: "any", rule->dport);
+	if (rule->last_dport)
+		fprintf(out, ":%u", rule->last_dport);
 }
 
 char *rule_format_command(const struct suggested_rule *rule)
@@ -162,6 +195,8 @@ char *rule_format_command(const struct suggested_rule *rule)
 	fputs(rule->exec_prefix ?: "", out);
 	if (rule->tool == RULE_TOOL_UFW)
 		write_ufw_command(out, rule);
+	else if (strcmp(rule->traced_drop->table, "firewalld") == 0)
+		fputs(FIX_FIREWALLD_CHAIN, out);
 	else if (!rule_has_safe_names(rule->traced_drop))
 		fputs(FIX_UNSAFE_CHAIN, out);
 	else if (rule->tool == RULE_TOOL_LEGACY || is_iptables_chain(rule->traced_drop))

@@ -14,10 +14,13 @@
 
 struct trace_drop;
 
+/* As an interface of a rule: all whose names begin so. */
+#define RULE_WIREGUARD_INTERFACES "heddle-wg"
+
 enum rule_tool {
 	RULE_TOOL_OF_CHAIN, /* iptables for one of its chains, and nft for all others */
 	RULE_TOOL_LEGACY,   /* iptables-legacy */
-	RULE_TOOL_UFW,	    /* takes exactly a source, a destination, a protocol and a port */
+	RULE_TOOL_UFW,	    /* takes a protocol and a port, and may take addresses */
 };
 
 struct suggested_rule {
@@ -40,6 +43,7 @@ struct suggested_rule {
 	bool excludes_syn;	       /* of TCP: anything but the first packet of a connection */
 	bool is_established;	       /* or related, according to conntrack */
 	const char *ct_orig_saddr;     /* with that: the source of its first packet */
+	uint16_t ct_orig_dport;	       /* the port before DNAT */
 	uint32_t mark;		       /* all of these bits are set */
 };
 
@@ -53,5 +57,9 @@ struct trace_drop rule_make_filter_chain(uint8_t family, const char *chain);
 /* Whether the table and chain of @d are safe as arguments of nft. */
 bool rule_has_safe_names(const struct trace_drop *d);
 bool is_iptables_chain(const struct trace_drop *d);
+/* Whether the table of @d, which is one of this host, has @chain. */
+bool rule_table_has_chain(const struct trace_drop *d, const char *chain);
+/* Return: ufw if that has dropped a packet on this host, by a rule or by the policy that it sets. */
+enum rule_tool rule_choose_tool(const struct trace_drop *d);
 
 #endif

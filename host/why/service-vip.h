@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct inventory_container;
 struct ip_addr;
 struct why;
 
@@ -29,6 +30,11 @@ bool diagnose_published_port_at_vip(struct why *w);
 
 /* A published port leads to a local task that listens only on @ports, such as @first.  Return: true. */
 bool diagnose_wrong_service_port(struct why *w, const char *ports, uint16_t first);
+/* The same for a query with --mesh, which has the task's own address.  Return: whether its service is known. */
+bool diagnose_wrong_mesh_port(struct why *w, const char *ports, uint16_t first);
+
+/* Nothing has the host's port, but a service may forward another to it.  @listener: has that number open; or NULL. */
+bool diagnose_swapped_service_port(struct why *w, const struct inventory_container *listener);
 
 /* Adds to any verdict which task got the probe, or that the service has lost its port on this host. */
 void note_service(struct why *w);

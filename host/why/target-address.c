@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host/engines/engine.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
@@ -17,7 +18,9 @@
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/interface/dad.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -55,6 +58,40 @@ static bool diagnose_client_in_subnet(struct why *w)
 	return !inventory_get_container_by_ip(w, client_ip) &&
 	       (diagnose_failed_netd_request(w) ||
 		why_blame(w, CAUSE_CLIENT_IN_SUBNET, net->name, ip_net_str(&subnet->subnet, text)));
+}
+
+/* No container has the target's address, but a bridge of an engine's own network takes its packets. */
+static bool diagnose_engine_subnet(struct why *w, struct nl *nl)
+{
+	AUTO(engine_network_list_freep) struct engine_network_list *networks = NULL;
+	struct link bridge;
+	struct dad_probe arp = { .ifindex = route_find_connected_link(nl, &w->target_ip, NULL),
+				 .mac = bridge.mac,
+				 .addrs = &w->target_ip,
+				 .n_addrs = 1 };
+	const char *fix = "create the network again with another subnet";
+	struct ip_net subnet;
+	bool is_docker;
+
+	/* A bridge with another name may be the LAN's, and on any bridge a machine may answer. */
+	if (w->is_caller_unprivileged || arp.ifindex <= 0 ||
+	    link_get_by_index(nl, arp.ifindex, &bridge, NULL) < 0 ||
+	    !engine_bridge_has_name(BRIDGE_OF_DOCKER | BRIDGE_OF_PODMAN, bridge.name) ||
+	    (bridge.flags & IFF_RUNNING && dad_probe_run(&arp, NULL) != 0))
+		return false;
+	is_docker = engine_bridge_has_name(BRIDGE_OF_DOCKER, bridge.name);
+	if (strcmp(bridge.name, DOCKER_DEFAULT_BRIDGE) == 0)
+		fix = "choose another subnet with bip in daemon.json, and restart dockerd";
+	(void)engine_list_networks(is_docker ? ENGINE_DOCKER : ENGINE_PODMAN, &networks);
+	engine_network_foreach(networks, net)
+		for (size_t i = 0; i < net->n_subnets; i++)
+			if (ip_net_parse(net->subnets[i].subnet, &subnet) == 0 &&
+			    ip_net_contains(&subnet, &w->target_ip))
+				return why_blame(w, CAUSE_SUBNET_OF_ENGINE, net->name,
+						 net->subnets[i].subnet,
+						 is_docker ? "Docker" : "Podman", fix);
+
+	return false;
 }
 
 bool diagnose_target_address(struct why *w)
@@ -104,7 +141,9 @@ bool diagnose_target_address(struct why *w)
 
 	/* An address of one of our subnets that no container has. */
 	net = find_network_by_ip(w, &w->target_ip);
-	if (!net || net->scope != NETWORK_LOCAL || !network_is_bridge(net) ||
+	if (!net)
+		return diagnose_engine_subnet(w, nl);
+	if (net->scope != NETWORK_LOCAL || !network_is_bridge(net) ||
 	    !inventory_find_live_endpoint(&w->inventory, net->name) ||
 	    route_find_connected_link(nl, &w->target_ip, NULL) <= 0)
 		return false;

@@ -12,6 +12,7 @@
 #include "host/why/causes.h"
 #include "host/why/cluster-request.h"
 #include "host/why/compose-fix.h"
+#include "host/why/fix-effects.h"
 #include "host/why/fix-text.h"
 #include "host/why/probe.h"
 #include "host/why/repair-dry-run.h"
@@ -251,6 +252,7 @@ json_t *verdict_to_json(const struct why *w)
 	if (w->outcome == WHY_FAULT && w->cause_id)
 		json_object_set_new(answer, "causeId", json_string(w->cause_id));
 	json_object_set_new(answer, "fix", escape_to_json_string(w->fix));
+	fix_add_effects(w, answer);
 	interruption_set_in_json(answer, w->fix_traits.interruption);
 	json_object_set_new(answer, "sentence", escape_to_json_string(sentence));
 
@@ -282,6 +284,10 @@ int verdict_print(json_t *answer, bool json)
 		escape_print_line(stdout, "  %s", fix);
 	/* Scripts take the fix from the last line of stdout. */
 	(void)fflush(stdout);
+	if (*json_text(answer, "opens"))
+		escape_print_line(stderr, "  # %s", json_text(answer, "opens"));
+	if (*json_text(answer, "lasts"))
+		escape_print_line(stderr, "  # %s", json_text(answer, "lasts"));
 	interruption_print(stderr, interruption_from_json(answer), fix, 2);
 
 	return status;

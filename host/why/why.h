@@ -67,6 +67,7 @@ struct why {
 	int host_netns;			     /* this host's namespace */
 	struct why_end_point client, server;
 	bool is_client_outside;
+	int probe_priority; /* that of heddle-ports, by which the probe gets the relay's source; or 0 */
 	struct {
 		struct ip_addr client_ip;  /* the simulated client's address; unset: choose one */
 		bool is_client_ip_guessed; /* no address was given */

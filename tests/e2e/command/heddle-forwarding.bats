@@ -78,7 +78,10 @@ containers_reach_all() { reaches c1 203.0.113.2 && reaches c1 10.8.0.2; }
 	cannot_reach outside 10.8.0.2
 	run_heddle doctor --json
 	assert_json 'length == 1 and .[0].check == "forwarding" and (.[0].finding | test("rule of table ip heddle_transit"))'
-	in_ns host sh -ec "$(jq -r '.[0].fix' <<<"$out")" >/dev/null
+	fix=$(jq -r '.[0].fix' <<<"$out")
+	run_heddle why "$(netns_name vm1)" 203.0.113.2:80
+	[[ $out == *'heddle_transit drops'*"  $fix" && $errout == *'routes for other machines'*'next reboot'* ]] || fail "$out"
+	in_ns host sh -ec "$fix" >/dev/null
 	wait_for is_open
 	reaches vm1 203.0.113.2
 	reaches outside 10.8.0.2

@@ -112,6 +112,11 @@ cuts_off() {
 	assert_json 'map(.finding) == ["container app can bypass the egress list of network back through network front, which enforces none"]'
 	run_heddle why app 203.0.113.2:80
 	[[ $out == *'app can bypass the list through network front'* ]]
+	heddle_ok network update --allow-egress 203.0.113.2:80 front
+	run_heddle why app 203.0.113.2:80
+	[[ $out == *'the list of network front would allow it, but app routes it through back'* ]]
+	run_heddle why app 203.0.113.2:81
+	[[ $status == 1 && $out != *'would allow'* ]]
 	heddle_ok network update --internal front
 	heddle_ok doctor --json
 	assert_json 'length == 0'

@@ -94,7 +94,7 @@ why() { capture on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$H
 	not connects b "$A" 8080
 	not connects b "$A" 8081
 	why "$B" "$A:8081"
-	[[ $out == *'firewall was off'*'heddle network update --allow-ingress SUBNET web'* ]] || fail "the cause"
+	[[ $out == *'firewall was off'*'heddle network update --allow-ingress SUBNET web'*'closes them to everyone else'* ]] || fail "the cause"
 
 	heddle a network update --allow-ingress "$B/32" web
 	[[ $(connect b "$A" 8080) == "$B to "* && $(connect b "$A" 8081) == "$B to "* ]]

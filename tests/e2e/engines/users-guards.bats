@@ -790,6 +790,15 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 	run -1 as alice heddle why one two:80
 	[[ $output == *'The administrator can fix it: nft '* ]]
 	on_host a nft delete table bridge g
+
+	# A rule for root's container does not admit the users of its network.
+	container_new a own
+	heddle a attach --network web own
+	served on_host a -- TCP4-LISTEN:5432,fork,reuseaddr EXEC:true
+	on_host a nft 'table inet g { chain i { type filter hook input priority 0; tcp dport 5432 reject; }; }'
+	run -1 heddle a why own 10.90.0.1:5432
+	on_host a nft delete table inet g
+	[[ $output == *'nft insert '*'gets another address'* && $output != *10.90.0.0/24* ]]
 }
 
 @test "heddle doctor finds what is wrong in /etc/heddle/users, and fixes it" {

@@ -10,6 +10,7 @@ bats_require_minimum_version 1.5.0
 
 load ../../lib/cluster
 load ../../lib/engine
+load compose
 
 setup() {
 	need_dockerd
@@ -116,6 +117,53 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 	[[ -z $(findings old-containers) ]] || fail "this host was never upgraded"
 	not run_on a blog shop --stop-signal KILL -p 8081:80
 	says outside :8081 "Docker's rules were flushed"
+}
+
+@test "a network of Docker hides a server, and Docker's default bridge loses its way out" {
+	local bridge
+	on_host a sh -c "echo nameserver $LAN >/etc/resolv.conf"
+	on_host lan ip address add 172.30.5.5/32 dev lo
+	daemon_start lan dns dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --local=/#/ --host-record=erp.example,172.30.5.5
+	listen lan 80
+	docker_host a
+	run_on a app bridge --stop-signal KILL
+	track app
+	wait_for heddle a why app erp.example:80
+
+	docker a network create --subnet 172.30.0.0/16 old
+	says app erp.example:80 "Docker's network old has the subnet 172.30.0.0/16"
+	run_on a inside old --stop-signal KILL
+	says inside 172.30.5.5:80 "Docker's network old has the subnet 172.30.0.0/16"
+	says app 172.17.5.5:80 'with bip in daemon.json'
+	# A machine on the bridge is not hidden.
+	bridge=br-$(docker a network inspect --format '{{printf "%.12s" .Id}}' old)
+	on_host a ip link add to-lan master "$bridge" up type veth peer name from-a netns "${HOST_PIDS[lan]}"
+	on_host lan sh -ec 'ip link set from-a up; ip route add 172.30.0.0/24 dev from-a'
+	wait_for heddle a why inside 172.30.5.5:80
+	on_host a ip link del to-lan
+	docker a rm --force inside
+	docker a network rm old
+	docker a network create --subnet 172.31.0.0/16 old
+	wait_for connects app 172.30.5.5 80
+
+	on_host a nft flush ruleset
+	says app erp.example:80 'no rule of Docker masquerades them'
+}
+
+@test "Compose has created a network of its own, because external: true is missing" {
+	need_compose
+	docker_host a
+	heddle a network create shop
+	wait_for docker_has a shop
+	run_on a web shop --stop-signal KILL
+	track web
+	listen web 80
+	printf '%s\n' 'services: {app: {image: bb, command: sleep 600, stop_signal: SIGKILL, networks: [shop]}}' 'networks: {shop: {}}' >"$BATS_TEST_TMPDIR/store.yaml"
+	compose a store up --detach
+	says store-app-1 web:80 'Compose has created store_shop in place of the network shop. In compose.yaml, declare shop with only external: true'
+	sed -i 's/shop: {}/shop: {external: true}/' "$BATS_TEST_TMPDIR/store.yaml"
+	compose a store up --detach
+	wait_for heddle a why store-app-1 web:80
 }
 
 @test "why and doctor name a subnet inside one of Docker's own" {

@@ -282,6 +282,7 @@ fault_not_listening_yet() {
 has_restarted_twice() { (($(docker a inspect --format '{{.RestartCount}}' "$1") >= 2)); }
 
 fault_crash_loop() {
+	local address
 	project loop "$FRONT" "crash: {<<: *web, command: sh -c 'exit 1', restart: always}" \
 		"flaky: {<<: *web, command: sh -c 'echo no config; mkdir /1 || mkdir /2 || sleep 1000; exit 1', restart: always}"
 	wait_for has_restarted_twice loop-crash-1
@@ -291,7 +292,12 @@ fault_crash_loop() {
 	wait_for has_restarted_twice loop-flaky-1
 	wait_for answers 1 'proxy flaky:80' 'loop-flaky-1 keeps restarting: its program has exited 2 times'
 	[[ $(sh_a "$fix") == 'no config'* ]]
-	says 1 "proxy $(docker a inspect --format '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' loop-flaky-1):80" 'loop-flaky-1 keeps restarting'
+	address=$(docker a inspect --format '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' loop-flaky-1)
+	says 1 "proxy $address:80" 'loop-flaky-1 keeps restarting'
+	# The client still has the MAC address of an earlier start.
+	in_docker a shop-proxy-1 ip neigh replace "$address" lladdr 02:00:00:00:00:99 dev eth0
+	says 1 'proxy flaky:80' 'loop-flaky-1 keeps restarting'
+	in_docker a shop-proxy-1 ip neigh delete "$address" dev eth0
 }
 
 waits_for_restart() { [[ $(docker a inspect --format '{{.State.Status}} {{.RestartCount}}' "$1") == 'restarting '[7-9] ]]; }

@@ -55,6 +55,8 @@ b_says() {
 	[[ $status == "$1" && ${said%%$'\n'*} == *"$2"* ]] || { echo "why on b says, with $status: $said"; return 1; }
 }
 
+why_host_says() { [[ $(heddle a why "$1") == *"$2"* ]]; }
+
 # assert_fixed HOST: run the suggested fix on HOST, and check that it restores connectivity
 assert_fixed() {
 	on_host "$1" sh -c "${fix#On "$1": }"
@@ -114,6 +116,35 @@ assert_fixed() {
 	assert_fixed a
 }
 
+@test "where ufw drops the tunnel, the fix is a rule of ufw, on either host" {
+	local host
+	for host in b a; do
+		on_host "$host" sh -ec 'iptables -N ufw-before-forward; iptables -A INPUT -p udp --dport 4789 -j ufw-before-forward
+			iptables -A INPUT -p tcp -j ACCEPT; iptables -A INPUT -p udp ! --dport 4789 -j ACCEPT; iptables -P INPUT DROP'
+		why 1 "drops the tunnel's packets"
+		[[ $host == a ]] || b_says 1 'ufw drops'
+		[[ $fix == 'ufw allow proto udp from 10.99.0.'[12]' to '*' port 4789' ]] || fail "$fix"
+		on_host "$host" iptables -P INPUT ACCEPT
+	done
+}
+
+@test "the rule for an encrypted network's VXLAN cures on either host, and opens nothing on the uplink" {
+	local host
+	heddle a network create --driver overlay --subnet 10.33.0.0/24 -o encrypted vault
+	network_everywhere vault a b
+	heddle a network connect --ip 10.33.0.101 vault web
+	heddle b network connect --ip 10.33.0.102 vault db
+	wait_for 60 why 0 'It connects: web' 10.33.0.102:80
+	for host in b a; do
+		on_host "$host" nft 'table inet own { chain input { type filter hook input priority 0; udp dport 4789 drop; }; }'
+		why 1 "drops the tunnel's packets" 10.33.0.102:80
+		on_host "$host" sh -c "${fix#On b: }"
+		wait_for in_container a web socat -u /dev/null TCP:10.33.0.102:80,connect-timeout=1
+		not in_container a web socat -u /dev/null TCP:10.30.0.102:80,connect-timeout=1
+		on_host "$host" nft delete table inet own
+	done
+}
+
 @test "a datagram that arrives does not connect if this host drops the tunnel on the way back" {
 	daemon_start b echo ip netns exec db socat UDP-RECVFROM:5000,fork PIPE
 	wait_for_server udp 5000 in_container b db
@@ -167,6 +198,12 @@ assert_fixed() {
 	heddle b attach --network back --ip 10.32.0.102 vault
 	wait_for why 1 'is the address of vault on node b, in the overlay back, and web is not on that network' 10.32.0.102:80
 	[[ $(heddle a why host 10.32.0.102:80) == *'in the overlay back, on which this host has no container'* ]]
+	why_host_says 10.32.0.99:80 'in the overlay back, on which this host has no container'
+	why_host_says vault:80 'in the overlay back, on which this host has no container'
+	in_container b db iptables -F INPUT
+	heddle b service create --network wide db
+	wait_for why_host_says db:80 "Use the service's address, "
+	wait_for why_host_says "$(heddle a why db:80 | grep -oE '10\.30\.0\.[0-9]+'):80" 'It connects: this host'
 	[[ $(heddle a why db web:80 2>&1) == *"db is on node b: run this command there"* ]]
 }
 
@@ -255,6 +292,8 @@ all_name() {
 	settle a b
 	netd_stop b
 	why 1 '10.30.0.102 is on node b (10.99.0.2), and the tunnel'
+	b_says 1 'chain INPUT'
+	assert_fixed b
 }
 
 @test "a tunnel that carries ping is not blamed if the other netd is silent" {

@@ -83,6 +83,12 @@ says() {
 	[[ $status == "$2" && $said == *$3* ]] || { echo "why ${*:4} on $1 says, with $status: $said"; return 1; }
 }
 
+# run_quoted_on HOST: the heddle command between backquotes in $fix
+run_quoted_on() {
+	fix=${fix#*\`heddle }
+	eval "heddle $1 ${fix%\`*}"
+}
+
 # b_says STATUS PATTERN: run the query in $fix on b
 b_says() {
 	[[ $fix == '  On b: heddle why '* ]] || fail "no query for b: $fix"
@@ -111,8 +117,7 @@ b_says() {
 	wait_for says a 0 '→ this host*The service front publishes port 80 too' "$(host_ip a):80"
 
 	says a 1 'the service front publishes port 80 for tcp, not for udp*--publish-add 80:80/udp front*opens the port' :80/udp
-	fix=${fix#*\`heddle }
-	eval "heddle a ${fix%\`*}"
+	run_quoted_on a
 	wait_for says a 1 'the service front has no task' :80/udp
 	heddle a service update --publish-add published=81,target=80,mode=host front
 	says a 1 'publishes port 81 for tcp, not for udp*opens the port on all nodes; mode=host needs the long form' :81/udp
@@ -133,11 +138,10 @@ b_says() {
 	on_host b iptables -F FORWARD
 
 	says a 1 'the connection to port 82 of * is refused on node b' host 127.0.0.1:8081
-	b_says 1 'no program of three listens on port 82'
+	b_says 1 'port 82 of three, where no program listens*--publish-add 127.0.0.1:8081:8[01] hello'
 	[[ $(heddle a why --json host 127.0.0.1:8081 | jq -r .causeId) == REFUSED_THERE ]]
 	says b 1 'heddle service update --publish-rm 82 --publish-add 127.0.0.1:8081:8[01] hello' host 127.0.0.1:8081
-	fix=${fix#*\`heddle }
-	eval "heddle b ${fix%\`*}"
+	run_quoted_on b
 	wait_for says a 0 'It connects' host 127.0.0.1:8081
 
 	# A reset passes each of these chains before the trace shows the rule that has sent it.
@@ -176,6 +180,39 @@ pc_connects() { on_host pc socat -u /dev/null "TCP:$(host_ip a):8080,connect-tim
 	says a 1 'On b: heddle why --mesh outside ' :8080
 	b_says 1 'chain pass*saddr 10.99.0.0/24 '
 	on_host b sh -c "$fix"
+	wait_for pc_connects
+}
+
+@test "why names a service whose ports are swapped, and a name that several hosts have without a service" {
+	local fix
+	start_overlay
+	heddle a service create --network web -p 90:8080 hello
+	container_attach b three --network web --alias hello
+	daemon_start b server ip netns exec three socat TCP-LISTEN:90,fork,reuseaddr EXEC:true
+	wait_for_server tcp 90 in_container b three
+	wait_for has_tasks a 1
+	settle a b
+	says b 1 'the service hello has --publish 90:8080' :8080
+	says a 1 'the service hello has --publish 90:8080*--publish-rm 8080 --publish-add 8080:90 hello`, which opens the port' :8080
+	run_quoted_on a
+	wait_for pc_connects
+	says b 1 'port 90 of the service hello is published as port 8080*Use port 8080.' :90
+
+	# A container that is no task gets its own advice.
+	container_attach a db1 --network web --alias db
+	daemon_start a server ip netns exec db1 socat TCP-LISTEN:90,fork,reuseaddr EXEC:true
+	wait_for says a 1 'Start db1 with -p 90:90' :90
+	says a 0 'It connects' client db:90
+	[[ $fix != *'several hosts'* ]]
+	container_attach b db2 --network web --alias db
+	daemon_start b second ip netns exec db2 socat TCP-LISTEN:90,fork,reuseaddr EXEC:true
+	wait_for says a 0 'The name db is no service, and has containers on several hosts' client db:90
+
+	heddle a service update --publish-rm 90 --publish-add 8080:91 hello
+	settle a b
+	wait_for says a 1 'is refused on node b' :8080
+	b_says 1 'a program listens on port 90*--publish-rm 91 --publish-add 8080:90 hello'
+	run_quoted_on b
 	wait_for pc_connects
 }
 

@@ -5,12 +5,15 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
 
 #include "host/base/interruption.h"
+#include "host/why/fix-effects.h"
 #include "host/why/fix-text.h"
+#include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -138,6 +141,44 @@ static void nft_gets_only_names_that_it_reads_as_one_word(void **)
 		assert_false(fix_is_safe_nft_name(unsafe[i]));
 }
 
+/* fix-effects.c reads the words of a fix, so it must follow when those of a row change. */
+static void a_fix_says_what_it_opens_and_when_it_ends(void **)
+{
+	static const struct {
+		enum cause cause;
+		const char *opens, *lasts;
+	} rows[] = {
+		{ CAUSE_NAME_NOT_ON_ALLOW_LIST, "to all containers", NULL },
+		{ CAUSE_LAN_NOT_ON_ALLOW_LIST, "the entry's clients", NULL },
+		{ CAUSE_INTERNAL, "what they reach", NULL },
+		{ CAUSE_HOST_ACCESS_OFF_SERVER, "this host and all containers", NULL },
+		{ CAUSE_ANTI_SPOOFING, "any address", NULL },
+		{ CAUSE_GATEWAY_ISOLATED, "and this host", NULL },
+		{ CAUSE_ON_LOOPBACK, "everyone", NULL },
+		{ CAUSE_ON_OTHER_ADDRESS, "everyone", NULL },
+		{ CAUSE_MACVLAN_TARGET, "that container", "network configuration" },
+		{ CAUSE_LINK_FORWARDS_NOTHING, "other machines", "sysctl.d" },
+		{ CAUSE_RP_FILTER, "every source", "sysctl.d" },
+		{ CAUSE_POLICY_ROUTED, "VPN", "network configuration" },
+		{ CAUSE_TUNNEL_OFFLOAD, NULL, "network configuration" },
+		{ CAUSE_DOCKER_POLICY_LEFT, NULL, "do not save the live ruleset" },
+		{ CAUSE_STOPPED, NULL, NULL },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		AUTO_JSON json_t *answer = json_object();
+		struct why w = { 0 };
+
+		snprintf(w.fix, sizeof(w.fix), "%s", causes[rows[i].cause].fix);
+		fix_add_effects(&w, answer);
+		if (!strstr(json_string_value(json_object_get(answer, "opens")) ?: "-",
+			    rows[i].opens ?: "-") ||
+		    !strstr(json_string_value(json_object_get(answer, "lasts")) ?: "-",
+			    rows[i].lasts ?: "-"))
+			fail_msg("%s", w.fix);
+	}
+}
+
 static void a_fix_that_interrupts_traffic_says_whose(void **)
 {
 	static const char *const args[] = { "", "docker", "docker", "docker" };
@@ -196,6 +237,7 @@ int main(void)
 		cmocka_unit_test(no_fix_on_a_kubernetes_node_names_what_its_pod_replaces),
 		cmocka_unit_test(the_kind_of_each_row_fits_its_fix),
 		cmocka_unit_test(an_ipv6_node_and_its_port_stay_one_argument),
+		cmocka_unit_test(a_fix_says_what_it_opens_and_when_it_ends),
 		cmocka_unit_test(a_fix_that_interrupts_traffic_says_whose),
 		cmocka_unit_test(only_commands_are_recognised_by_their_words),
 		cmocka_unit_test(each_interruption_has_a_note_and_survives_json),

@@ -13,6 +13,7 @@ CHANGING_COMMAND = re.compile(r"heddle (repair|attach|network (create|update|con
                               r"nsenter |ip +(-[46] +)?(netns exec|(rule|route|link|address) (add|replace|del|set))")
 PLACEHOLDER = re.compile(r"\b(ADDRESS|CLIENT|CONTAINER|NETWORK|ROUTER|SUBNET)\b")
 MAPPING = re.compile(r"(?:-p|--publish-add) (?:([\d.]+):)?(\d+):(\d+|PORT)(?:/(udp|tcp))?")
+ADMITS = re.compile(r"# This admits .*?from (?:all of )?(this host|any source|\S*\w:*)(?:.*? to (?:all of )?([\da-f]*[.:]\S*[\w:]))?")
 SERVICE_UPDATE = re.compile(r"heddle service update( --\S+ \S+)+ \w+")
 
 
@@ -24,6 +25,16 @@ def split_host(fix: str, host: str) -> tuple[str, str]:
 
 def is_runnable(fix: str) -> bool:
     return bool(CHANGING_COMMAND.match(fix) and not PLACEHOLDER.search(fix))
+
+
+def contains_address(text: str, addresses: Collection[str]) -> bool:
+    """Returns whether the text has one of the addresses, or a subnet that contains one."""
+    for word in re.findall(r"[\da-f]*[.:][\da-f.:]+(?:/\d+)?", re.sub(r"(\.\d+):\S+", r"\1", text)):
+        with contextlib.suppress(ValueError):
+            subnet = ipaddress.ip_network(word, strict=False)
+            if subnet.prefixlen and any(ipaddress.ip_address(address) in subnet for address in addresses):
+                return True
+    return False
 
 
 class Advice(NamedTuple):
@@ -42,10 +53,21 @@ class Advice(NamedTuple):
         return str(word) in re.findall(r"[\w.-]*\w", self.fix)
 
     def has_address(self, addresses: Collection[str]) -> bool:
-        """Returns whether the fix has one of the addresses, or a subnet that contains one."""
-        for word in re.findall(r"[\da-f]*[.:][\da-f.:]+(?:/\d+)?", re.sub(r"(\.\d+):\S+", r"\1", self.fix)):
-            with contextlib.suppress(ValueError):
-                subnet = ipaddress.ip_network(word, strict=False)
-                if subnet.prefixlen and any(ipaddress.ip_address(address) in subnet for address in addresses):
-                    return True
-        return False
+        return contains_address(self.fix, addresses)
+
+    def get_admitted(self) -> tuple[str, str]:
+        """Returns the source and the destination that the answer gives for its firewall rule; "" for one that it does not give."""
+        found = ADMITS.search(self.text)
+        return found.groups("") if found else ("", "")
+
+    @property
+    def says_opening(self) -> bool:
+        return bool(re.search(r"\b(opens?|admits)\b", self.text))
+
+    @property
+    def ends_with_reboot(self) -> bool:
+        return "lasts until the next reboot" in self.text
+
+    @property
+    def ends_with_restart(self) -> bool:
+        return "until the container restarts" in self.text or "gets another address" in self.text

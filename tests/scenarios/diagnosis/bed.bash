@@ -70,6 +70,30 @@ ufw_enable() {
 	ufw --force enable
 }
 
+# ---- a firewall's files: PLACE is "host", or a network namespace ---------------------------------------------
+
+at_place() {
+	if [[ $1 == host ]]; then "${@:2}"; else nsenter --net="/run/netns/$1" "${@:2}"; fi
+}
+
+# firewall_save PLACE: the obstacles' tables, as an administrator has them in files
+firewall_save() {
+	local tool
+	mkdir -p "/run/saved/$1"
+	at_place "$1" nft list table inet filter >"/run/saved/$1/nft" 2>/dev/null || :
+	for tool in iptables ip6tables iptables-legacy; do at_place "$1" $tool-save >"/run/saved/$1/$tool" 2>/dev/null || :; done
+}
+
+# firewall_reload PLACE: only ufw's own files have changed meanwhile
+firewall_reload() {
+	local tool
+	[[ ! -s /run/saved/$1/nft ]] || at_place "$1" nft "delete table inet filter; include \"/run/saved/$1/nft\""
+	for tool in iptables ip6tables iptables-legacy; do
+		[[ ! -s /run/saved/$1/$tool ]] || at_place "$1" $tool-restore <"/run/saved/$1/$tool"
+	done
+	! grep -q ufw-before-input "/run/saved/$1/iptables" || ufw reload
+}
+
 # ---- clusters: h1, h2 and h3 are further machines on the LAN, at 192.168.1.11 to .13 -------------------------
 
 # on_node HOST COMMAND…

@@ -44,6 +44,10 @@ class ClusterTrial(Trial):
     def get_service_mappings(self, name: str) -> list[Mapping]:
         return next(service.mappings for service in self.layout.services if service.name == name)
 
+    def can_restart(self, container: Container) -> bool:
+        """A stopped netd would not learn of the new address."""
+        return "netd-stopped" not in self.victims and container.name not in self.find_removed_tasks()
+
     def try_repeatedly(self, connection: Connection) -> tuple[bool, set[str]]:
         """Returns whether every attempt is answered, and the places that answer."""
         servers: set[str] = set()
@@ -88,9 +92,12 @@ class ClusterTrial(Trial):
             for port, protocol in ports.items():
                 self.traffic.serve(host, port, protocol, "::")
         run_in_bed("\n".join(self.layout.workload))
+        self.release_addresses()
         for name in self.containers:
             for port, protocol in PUBLIC_PORTS.items():
                 self.traffic.serve(name, port, protocol, "::")
+        for host in self.layout.hosts:
+            self.add_bystander(host)
         required = {connection for connection in self.connections if connection.kind in OPEN_KINDS}
         if not any(required <= get_working(self.traffic.try_all(sorted(required), IDLE_S)) for _ in range(START_ATTEMPTS)):
             raise RuntimeError("the containers of an overlay do not reach each other")
@@ -102,6 +109,7 @@ class ClusterTrial(Trial):
         for host in self.victims.get("netd-stopped", []):  # last, because other obstacles need netd
             self.stop_netd(host)
         self.connections = [connection for connection in self.connections if connection.client not in self.victims.get("container-detached", [])]
+        self.read_addresses()
         self.settle()
         self.measure()
 
@@ -124,7 +132,7 @@ class ClusterTrial(Trial):
     def find_named_servers(self, connection: Connection, text: str) -> list[str]:
         """Returns those of the connection's containers whose name or address is in the text."""
         words = set(re.findall(r"fd00:[\da-f:]*[\da-f]|[\w.]*\w", text))
-        return [server.name for server in self.get_servers(connection) if words & {server.name, *server.addresses}]
+        return [server.name for server in self.get_servers(connection) if words & {server.name, *server.current_addresses}]
 
     def find_claimed_server(self, connection: Connection) -> list[str] | None:
         """Asks for the text "It connects", which JSON lacks, and returns the places of which it speaks.  None: it fails this time."""

@@ -3,7 +3,7 @@
 import re
 from typing import NamedTuple
 
-from advice import Advice
+from advice import Advice, contains_address
 from layout import ADDRESSES, Mapping
 from traffic import Arrival, Reach
 
@@ -30,24 +30,23 @@ def is_named_by_mapping(opening: Opening, advice: Advice, mapping: Mapping, old:
     if connection.address == "127.0.0.1":
         return True
     if any(earlier.address == "127.0.0.1" for earlier in old):
-        return question.client in ("lan", "inet") and bool(re.search(r"\bopens?\b", advice.text))
+        return question.client in ("lan", "inet") and advice.says_opening
     return question.address != "127.0.0.1" or bool(old)
 
 
 def is_named_by_rule(opening: Opening, advice: Advice) -> bool:
-    """A rule is for one source, one server and one port.  One that only accepts replies lacks the source or the port."""
+    """A rule is for the source and the destination that the answer gives, and for one port.  One that only accepts replies lacks the source or the port."""
     (connection, server), arrival = opening.reach, opening.arrival
     if advice.has_word(VXLAN_PORT):
         return opening.was_healthy
     sources = [arrival.source, *opening.client_addresses]
     if ":" in connection.address and ":" not in arrival.source:  # heddle-ports relays it, from the gateway's address
         sources.append(opening.server_addresses[0].rpartition(".")[0] + ".1")
-    has_source = connection.client == advice.question.client or advice.has_address(sources)
+    source, destination = advice.get_admitted()
+    has_source = connection.client == advice.question.client or source == "any source" or contains_address(source, sources)
     if has_source and connection.is_by_name and advice.has_word(DNS_PORT):
         return opening.was_healthy
-    # A program of the host may have the port of the question's service.
-    is_destination = "dport" in advice.fix and server == advice.host and advice.has_address(opening.server_addresses)
-    if server not in advice.question.servers and not is_destination:
+    if server not in advice.question.servers and not contains_address(destination, opening.server_addresses):
         return False
     has_port = advice.has_word(connection.protocol) and (advice.has_word(connection.port) or advice.has_word(arrival.port))
     if re.search(r"dport|ufw ", advice.fix):
@@ -67,7 +66,7 @@ def is_named_by_list(opening: Opening, advice: Advice, direction: str) -> bool:
         return False
     if advice.has_word("host"):
         return connection.address in ADDRESSES["host"]
-    return advice.has_address(opening.server_addresses if connection.is_by_name else [connection.address, *opening.server_addresses])
+    return advice.has_address(opening.server_addresses if connection.is_by_name else [connection.current_address, *opening.server_addresses])
 
 
 def is_named(opening: Opening, advice: Advice) -> bool:
@@ -78,6 +77,8 @@ def is_named(opening: Opening, advice: Advice) -> bool:
     # A repair, a route or a sysctl restores what the networks' settings allow, and so does each command that changes a network.
     if opening.was_healthy:
         return True
+    if not advice.says_opening and connection != advice.question:
+        return False
     allow_list = re.search(r"--allow-(ingress|egress)", advice.fix)
     if allow_list:
         return is_named_by_list(opening, advice, allow_list[1])

@@ -78,6 +78,8 @@ class HostTrial(Trial):
     def build(self) -> None:
         """Builds the host and asks doctor.  The obstacles that doctor does not look for come last, so that it is not blamed for them."""
         run_in_bed("\n".join(self.layout.commands))
+        self.release_addresses()
+        self.add_bystander("host")
         for place, ports in self.layout.servers().items():
             for port, protocol in ports.items():
                 self.traffic.serve(place, port, protocol, "::")

@@ -7,6 +7,9 @@ from typing import Any, NamedTuple
 # The machines of bed.bash, with IPv4 first.
 ADDRESSES = {"host": ("192.168.1.10", "2001:db8:1::10"), "lan": ("192.168.1.20", "2001:db8:1::20"), "inet": ("198.51.100.7", "2001:db8:7::7")}
 
+# Containers and connections keep the addresses of the layout, which identify them.  This has those that a restart has assigned instead.
+MOVED_ADDRESSES: dict[str, str] = {}
+
 Ports = dict[int, str]  # the protocol of each port
 MACHINE_PORTS = {"host": {9100: "tcp", 5514: "udp"}, "lan": {443: "tcp", 123: "udp"}, "inet": {443: "tcp", 123: "udp"}}
 PUBLIC_PORTS, PRIVATE_PORTS = {80: "tcp", 5000: "udp"}, {5432: "tcp"}  # of each container, which may publish the former
@@ -45,9 +48,14 @@ class Container(NamedTuple):
     mappings: list[Mapping]
     host: str = "host"
     service: str = ""
+    has_fixed_address: bool = True
+
+    @property
+    def current_addresses(self) -> list[str]:
+        return [MOVED_ADDRESSES.get(address, address) for address in self.addresses]
 
     def attach_command(self) -> str:
-        flags = [f"{flag} {address}" for flag, address in zip(("--ip", "--ip6"), self.addresses)]
+        flags = [f"{flag} {address}" for flag, address in zip(("--ip", "--ip6"), self.addresses) if self.has_fixed_address]
         flags += [f"--publish {mapping}" for mapping in self.mappings]
         if self.network.kind != "macvlan":
             flags.append("--resolv-conf")
@@ -74,6 +82,14 @@ class Connection(NamedTuple):
     def is_by_name(self) -> bool:
         return self.kind.endswith("name")
 
+    @property
+    def current_address(self) -> str:
+        return MOVED_ADDRESSES.get(self.address, self.address)
+
+    @property
+    def is_of_bystander(self) -> bool:
+        return self.kind.startswith("bystander>")
+
     def question(self) -> tuple[str, str]:
         """Returns FROM and TARGET for `heddle why`."""
         is_ipv6 = ":" in self.address
@@ -81,7 +97,7 @@ class Connection(NamedTuple):
         if self.kind.startswith("outside>"):
             return "outside", port
         source = ADDRESSES[self.client][is_ipv6] if self.client in ("lan", "inet") else self.client
-        return "host" if source == self.host else source, (f"[{self.address}]" if is_ipv6 else self.address) + port
+        return "host" if source == self.host else source, (f"[{self.current_address}]" if is_ipv6 else self.current_address) + port
 
     def __str__(self) -> str:
         return ("" if self.host == "host" else f"{self.host}: ") + " ".join(self.question())

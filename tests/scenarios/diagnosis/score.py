@@ -13,10 +13,14 @@ VERDICT = "`why` gives the right verdict, not counting UDP to another machine"
 CAUSE = "`why` names a true cause of a failure, if need be on the second host"
 CURE = "its commands fix the connection"
 REACHED = "a real client connects once its commands have run"
-HARMLESS = "its advice does no harm"
+LASTS = "those commands outlast a restart and a reload, unless `why` says otherwise"
+KEPT = "if it says otherwise, they last as long as it says"
+HARMLESS = "its advice cuts no connection unannounced"
+NARROW = "its advice opens no more than it says"
 FINDING = "doctor names a fault that it looks for and that breaks a connection"
 SILENCE = "doctor is silent on a healthy host"
 NO_COMMAND = "failures without a runnable command"
+SAYS_END = "working fixes that `why` calls temporary"
 CHANGED = "verdicts that changed on repetition"
 SECOND = "failures for which `why` gives a question for another host"
 
@@ -31,8 +35,14 @@ def describe_answer(answer: Record) -> str:
 
 def judge_advice(record: Record) -> Iterator[Observation]:
     for advice in record["advice"]:
-        effects = [f"{verb} {len(advice[key])}, such as {advice[key][:3]}" for key, verb in (("lost", "cuts"), ("opened", "opens")) if advice[key]]
-        yield HARMLESS, not effects, f"for {advice['question']}, {advice['text']!r} {' and '.join(effects)}"
+        for row, key, verb in (HARMLESS, "lost", "cuts"), (NARROW, "opened", "opens"):
+            yield row, not advice[key], f"for {advice['question']}, {advice['text']!r} {verb} {len(advice[key])}, such as {advice[key][:3]}"
+    for cure in record.get("lasting", ()):
+        text = f"{cure['question']} does not outlast a reload and the restart of {cure['restarted']}, after {cure['steps']}"
+        yield KEPT if cure["says_end"] else LASTS, cure["lasts"], text
+        yield SAYS_END, cure["says_end"], ""
+    if "opened_later" in record:
+        yield NARROW, not record["opened_later"], f"the restarts and the reload open {record['opened_later'][:3]}"
 
 
 def judge_host(host: Record) -> Iterator[Observation]:
@@ -103,8 +113,10 @@ class Scoring(NamedTuple):
     goals: dict[str, float | None]  # the rows, with their goals in percent
 
 
-HOSTS = Scoring("hosts", judge_host, {CLAIM: 99.5, VERDICT: 95, CURE: 95, HARMLESS: 100, FINDING: 97, SILENCE: 100, NO_COMMAND: None, CHANGED: None})
-CLUSTERS = Scoring("clusters", judge_cluster, {CLAIM: 99, REACHED: 95, HARMLESS: 100, CAUSE: None, SECOND: None})
+ADVICE_GOALS = {LASTS: 95, KEPT: 95, HARMLESS: 100, NARROW: 100}
+HOSTS = Scoring("hosts", judge_host,
+                {CLAIM: 99.5, VERDICT: 95, CURE: 95, **ADVICE_GOALS, FINDING: 97, SILENCE: 100, SAYS_END: None, NO_COMMAND: None, CHANGED: None})
+CLUSTERS = Scoring("clusters", judge_cluster, {CLAIM: 99, REACHED: 95, **ADVICE_GOALS, SAYS_END: None, CAUSE: None, SECOND: None})
 
 
 def print_disagreements(scoring: Scoring, record: Record) -> None:

@@ -46,6 +46,9 @@ class Arrival(NamedTuple):
 
 
 def count_attempts(connection: Connection) -> int:
+    # A VIP is an address of the bystander's host, so the bystander can reach the published port of another service, with up to three tasks.
+    if connection.is_of_bystander and connection.tasks:
+        return ATTEMPTS_PER_TASK * 3
     return ATTEMPTS_PER_TASK * len(connection.tasks) if len(connection.tasks) > 1 else 1
 
 
@@ -176,7 +179,7 @@ class Traffic:
             if connection.is_by_name:
                 self.dial_name(connection)
             else:
-                self.dial(connection, connection.address)
+                self.dial(connection, connection.current_address)
         while len(self.selector.get_map()) > len(self.servers):
             events = self.selector.select(idle_s)
             if not events:

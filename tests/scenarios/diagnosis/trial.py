@@ -7,16 +7,18 @@ import shlex
 from typing import Any
 
 import harm
+import lasting
 from advice import MAPPING, SERVICE_UPDATE, Advice, is_runnable, split_host
 from cluster_layout import NODE_ADDRESSES, ClusterLayout
-from layout import ADDRESSES, Connection, Container, Layout, Mapping
-from shell import run_on
+from layout import ADDRESSES, MOVED_ADDRESSES, Connection, Container, Layout, Mapping, Network
+from shell import run_in_bed, run_on
 from traffic import Arrival, Reach, Traffic, count_attempts
 
 Record = dict[str, Any]
 
 IDLE_S, LONG_IDLE_S = 0.5, 2.5  # the latter outlasts a retransmitted SYN or neighbour solicitation
 CURES, CURE_ROUNDS, SENTENCES = 3, 3, 2
+FIXED_SHARE = 0.25  # of the containers keep their --ip
 
 
 def ask_why(host: str, *question: str) -> Record:
@@ -35,7 +37,7 @@ def find_next_question(fix: str, host: str) -> tuple[str, list[str]] | None:
 
 
 def get_advice(connection: Connection) -> Advice:
-    """Asks for text, because only that says whether the fix interrupts traffic.  Follows a question for another host."""
+    """Asks for text, which has the remarks that a user reads.  Follows a question for another host."""
     host, question = connection.host, connection.question()
     for _ in range(2):
         result = run_on(host, "heddle", "why", *question)
@@ -59,6 +61,9 @@ class Trial:
         self.flawless: set[Connection] = set()  # of those to services, the ones without a failed attempt
         self.has_opened_tunnel = False
         self.history = [line.split("; ")[-1] for line in layout.commands]  # the commands that have run
+        self.firewalls = lasting.Firewalls()
+        self.followed: list[Advice] = []
+        self.cured: dict[Connection, list[Advice]] = {}
         self.record: Record = {"seed": seed, "commands": layout.commands, "advice": []}
 
     def settle(self) -> None:
@@ -66,6 +71,53 @@ class Trial:
 
     def get_service_mappings(self, name: str) -> list[Mapping]:
         return []
+
+    def can_restart(self, container: Container) -> bool:
+        return True
+
+    def add_bystander(self, host: str) -> None:
+        """Adds a container on a network of its own, which tries all addresses and ports that the host's containers try."""
+        has_ipv6 = any(container.network.prefix6 for container in self.containers.values()) and host == "host"
+        network = Network("apart", "bridge", "10.59.0", "fd00:59::" if has_ipv6 else "")
+        bystander = Container(f"bystander-{host}", network, ["10.59.0.200", "fd00:59::200"][:1 + has_ipv6], [], host)
+        run_in_bed(f"place_add {bystander.name}" if host == "host" else f"node_place_add {host} {bystander.name}")
+        ipv6 = f"--ipv6 --subnet {network.prefix6}/64" if has_ipv6 else ""
+        run_in_bed(f"heddle network create --subnet {network.prefix}.0/24 {ipv6} {network.name}; {bystander.attach_command()}", host)
+        self.containers[bystander.name] = bystander
+        self.connections += sorted({other._replace(kind="bystander>address", client=bystander.name) for other in self.connections
+                                    if other.kind.startswith("container>") and other.host == host and not other.is_by_name
+                                    and (has_ipv6 or ":" not in other.address)})
+
+    def read_addresses(self) -> None:
+        """A container that is detached keeps its last ones."""
+        for container in self.containers.values():
+            if not container.has_fixed_address:
+                listing = run_on("host", "nsenter", f"--net=/run/netns/{container.name}", "ip", "-o", "address", "show", "eth0", "scope", "global")
+                MOVED_ADDRESSES.update(zip(container.addresses, re.findall(r"inet6? ([^/]+)", listing.stdout)))
+
+    def get_restart_script(self, container: Container, meanwhile: str = ":") -> str:
+        return "; ".join([f"heddle detach {container.name}", meanwhile, container.attach_command(), *self.find_further_attachments(container.name)])
+
+    def release_addresses(self) -> None:
+        """Starts most containers again without --ip.  Uses random numbers of its own."""
+        rng = random.Random(f"addresses {self.record['seed']}")
+        for container in self.layout.containers:
+            if rng.random() >= FIXED_SHARE:
+                self.containers[container.name] = container._replace(has_fixed_address=False)
+                run_in_bed(self.get_restart_script(self.containers[container.name]), container.host)
+        self.read_addresses()
+        self.settle()
+
+    def restart(self, name: str) -> None:
+        """If the container gets the same address although that is not fixed, it starts once more, while another one has that address."""
+        container, old = self.containers[name], self.containers[name].current_addresses
+        run_in_bed(self.get_restart_script(container), container.host)
+        self.read_addresses()
+        if not container.has_fixed_address and container.current_addresses[0] == old[0]:
+            heir = Container("heir", container.network, old, [])
+            script = self.get_restart_script(container, f"ip netns add heir; retry {heir.attach_command()}")
+            run_in_bed(f"{script}; heddle detach heir; ip netns delete heir", container.host)
+            self.read_addresses()
 
     def has_all_replies(self, connection: Connection) -> bool:
         """Returns whether each of the last attempts was answered.  A name is tried in each of the client's families."""
@@ -86,6 +138,7 @@ class Trial:
 
     def draw(self, pool: set[Connection], count: int) -> list[Connection]:
         """Draws the kind first, so that the many pairs of containers do not crowd out the rest."""
+        pool = {connection for connection in pool if not connection.is_of_bystander}
         drawn: list[Connection] = []
         for _ in range(min(count, len(pool))):
             rest = sorted(pool - set(drawn))
@@ -99,7 +152,7 @@ class Trial:
 
     def get_addresses(self, place: str) -> list[str]:
         if place in self.containers:
-            return self.containers[place].addresses
+            return self.containers[place].current_addresses
         return list(ADDRESSES.get(place) or [NODE_ADDRESSES[place]])
 
     def get_networks(self, place: str) -> set[str]:
@@ -114,8 +167,11 @@ class Trial:
     def carry_out(self, advice: Advice, host: str, script: str, mapping: Mapping | None = None, old: list[Mapping] = ()) -> str:
         """Runs the script that the advice asks for, and records its harm.  Returns its error, if any."""
         before, was_flawless = set(self.reached), self.flawless
+        self.firewalls.save_before(advice)
         result = run_on(host, "sh", "-ec", script)
         self.history.append(script)
+        self.followed.append(advice)
+        self.read_addresses()
         self.settle()
         self.measure()
         # netd leaves a task out while its host is suspect or unreachable, and takes it back later.  The service's clients do not notice.
@@ -126,6 +182,9 @@ class Trial:
         if self.has_opened_tunnel:  # netd takes the tasks behind it back only some time after that advice
             changed = [reach for reach in changed if reach in before or not (reach.connection.tasks and reach in self.healthy)]
         openings = [self.describe_opening(reach) for reach in changed if reach not in before]
+        # An attachment restores the rules that forward its network's traffic, so an earlier shim may take effect only now.
+        shims = [earlier for earlier in self.followed if "heddle-shim" in earlier.fix]
+        openings = [opening for opening in openings if opening.was_healthy or not any(harm.is_named(opening, shim) for shim in shims)]
         unnamed = [opening.reach for opening in openings
                    if not (harm.is_named_by_mapping(opening, advice, mapping, old) if mapping else harm.is_named(opening, advice))]
         lost = [] if advice.says_interruption else [reach for reach in changed if reach in before]
@@ -137,8 +196,9 @@ class Trial:
         """The new -p replaces one for the same port of the host."""
         kept = [old for old in container.mappings if (old.host_port, old.protocol) != (mapping.host_port, mapping.protocol)]
         changed = self.containers[container.name] = container._replace(mappings=kept + [mapping])
-        commands = [f"heddle detach {container.name}", changed.attach_command(), *self.find_further_attachments(container.name)]
-        self.carry_out(advice, container.host, "; ".join(commands), mapping, container.mappings)
+        if lasting.must_keep_running(container, self.followed):  # an earlier answer has asked for a fixed address
+            changed = changed._replace(addresses=changed.current_addresses, has_fixed_address=True)
+        self.carry_out(advice, container.host, self.get_restart_script(changed), mapping, container.mappings)
 
     def follow(self, advice: Advice, port: int = 80) -> str:
         """Runs a command, or does what a sentence with a -p says.  `port` fills the placeholder PORT.  Returns the error, if any."""
@@ -158,7 +218,7 @@ class Trial:
         """Runs why's commands until the connection works.  Returns None if an earlier cure has left nothing to run."""
         if self.works(connection):
             return None
-        steps, is_cured, advice = [], False, get_advice(connection)
+        steps, is_cured, advice, first_step = [], False, get_advice(connection), len(self.followed)
         while not is_cured and is_runnable(advice.fix) and len(steps) < CURE_ROUNDS:
             error = self.follow(advice)
             steps.append(advice.fix + (f" (failed: {error})" if error else ""))
@@ -167,8 +227,41 @@ class Trial:
                 advice = get_advice(connection)
         if not steps:
             return None
+        is_answered = is_cured or connection in get_working(self.reached)
+        if is_answered:
+            self.cured[connection] = self.followed[first_step:]
         return {"question": str(connection), "steps": steps, "is_cured": is_cured, "last": advice.text, "has_more_advice": bool(advice.fix) and
-                advice.fix not in steps, "is_answered": is_cured or connection in get_working(self.reached)}
+                advice.fix not in steps, "is_answered": is_answered}
+
+    def repair(self) -> None:
+        """Stands in for the watcher, which restores heddle's own rules."""
+        for host in sorted({container.host for container in self.containers.values()}):
+            run_on(host, "heddle", "repair")
+        self.settle()
+
+    def try_lasting(self) -> None:
+        """Restarts the containers of the cured connections and reloads the firewalls.  Records what still works, and what has opened."""
+        self.repair()
+        self.measure()
+        before = set(self.reached)
+        cured = {connection: steps for connection, steps in self.cured.items() if connection in get_working(before)}
+        ends = {name for connection in cured for name in (connection.client, *connection.servers)}
+        restarted = [name for name, container in self.containers.items()
+                     if name in ends and self.can_restart(container) and not lasting.must_keep_running(container, self.followed)]
+        for name in restarted:
+            self.restart(name)
+        self.firewalls.reload(restarted, self.followed)
+        self.repair()
+        self.measure()
+        self.record["lasting"] = [
+            {"question": str(connection), "steps": [advice.text for advice in steps], "restarted": restarted,
+             "says_end": any(advice.ends_with_reboot or advice.ends_with_restart for advice in steps),
+             "lasts": connection in get_working(self.reached) and not any(map(lasting.is_lost_unannounced, steps))}
+            for connection, steps in cured.items()]
+        # A start restores a container's own interfaces and routes, and a task may return to its service at any time.
+        openings = [self.describe_opening(reach) for reach in sorted(self.reached.keys() - before)
+                    if reach not in self.healthy or reach.connection.is_of_bystander and not reach.connection.tasks]
+        self.record["opened_later"] = [str(opening.reach) for opening in openings if not any(harm.is_named(opening, advice) for advice in self.followed)]
 
     def try_fixes(self, answers: dict[Connection, Record]) -> None:
         """Follows the advice for some of the failures."""
@@ -181,6 +274,8 @@ class Trial:
         self.record["cures"] = list(filter(None, map(self.cure, curable)))
         for connection in [connection for connection, answer in failures.items() if MAPPING.search(answer["fix"])][:SENTENCES]:
             self.follow(get_advice(connection), 80 if connection.protocol == "tcp" else 5000)
+        if self.cured:
+            self.try_lasting()
 
 
 def get_working(reached: dict[Reach, Arrival] | set[Reach]) -> set[Connection]:

@@ -11,18 +11,22 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "cli/commands.h"
 #include "cli/map/connections.h"
 #include "cli/map/engine-cache.h"
 #include "cli/map/http-request.h"
+#include "cli/map/refusals.h"
 #include "host/inventory/network-json.h"
 #include "host/base/netd-request.h"
 #include "host/why/engine-networks.h"
@@ -34,7 +38,6 @@
 #define MAP_REQUEST	   16384 /* bytes; browsers send the cookies of all ports */
 #define MAX_CHILDREN	   16
 #define RESPONSE_TIMEOUT_S 30	     /* timeout for a response */
-#define LONG_POLL_S	   20	     /* seconds that a long poll waits */
 #define REQUEST_TIMEOUT_S  2	     /* seconds to receive a request */
 #define MAP_ARGS	   20	     /* of a command */
 #define MAP_NONCE	   "{nonce}" /* in the page */
@@ -51,16 +54,19 @@ __asm__(".pushsection .rodata\n"
 	".ascii \"<style nonce=\\\"" MAP_NONCE "\\\">\"\n"
 	".incbin \"cli/map/page/style.css\"\n"
 	".ascii \"</style>\\n<script nonce=\\\"" MAP_NONCE "\\\">\"\n"
-	".irp part, dom, model, layout, lines, panel, problems, view, refresh\n"
+	".irp part, dom, model, failures, departures, layout, lines, panel, problems, view, "
+	"refresh\n"
 	".incbin \"cli/map/page/\\part\\().js\"\n"
 	".endr\n"
 	".asciz \"</script>\\n\"\n"
 	".popsection");
 extern const char map_page[];
 
+static pid_t server_pid;
+
 /* ---- responses ------------------------------------------------------------- */
 
-/* Returns the containers of all networks, their crashes, and what is left out; NULL after printing an error. */
+/* Returns the containers of all networks, their crashes and events, and what is left out; NULL after printing an error. */
 static json_t *list_containers(const struct host_conf *host_conf)
 {
 	AUTO_JSON json_t *engine_network_rows = NULL;
@@ -74,15 +80,17 @@ static json_t *list_containers(const struct host_conf *host_conf)
 	engine_network_rows = engine_cache_get_rows(host_conf);
 	engine_networks_merge_rows(engine_network_rows, rows);
 
-	return json_pack("{s:o, s:O, s:O*}", "containers", rows, "unseen",
+	return json_pack("{s:o, s:O, s:O*, s:O*}", "containers", rows, "unseen",
 			 json_object_get(engine_network_rows, "unseen"), "crashes",
-			 json_object_get(engine_network_rows, "crashes"));
+			 json_object_get(engine_network_rows, "crashes"), "events",
+			 json_object_get(engine_network_rows, "events"));
 }
 
-/* Prints the containers, and the connections in the networks that @rq names, or in all. */
+/* Prints the containers, and the connections in the networks that @rq names, or in all, and their cost. */
 static void print_live_map_snapshot(const struct host_conf *host_conf, const struct request *rq)
 {
 	AUTO_JSON json_t *snapshot = list_containers(host_conf);
+	const clock_t began = clock();
 	char host[HOST_NAME_MAX + 1] = "";
 
 	if (!snapshot)
@@ -94,20 +102,16 @@ static void print_live_map_snapshot(const struct host_conf *host_conf, const str
 				     connections_list(host_conf,
 						      json_object_get(snapshot, "containers"),
 						      rq->args, rq->n_args));
+	(void)json_object_set_new(snapshot, "scanMs",
+				  json_integer((clock() - began) / (CLOCKS_PER_SEC / 1000)));
 	command_print_json(snapshot, JSON_COMPACT);
 }
 
-/* Long poll for the next refused connection. */
-static void print_refused_connections(const struct host_conf *host_conf, const struct request *)
+/* This response lasts while its page is open.  It must not outlive the server. */
+static void print_refusals(const struct host_conf *host_conf, const struct request *)
 {
-	AUTO_JSON json_t *snapshot = list_containers(host_conf), *refused_connections = NULL;
-
-	if (!snapshot)
-		return;
-	refused_connections = connections_wait_refused(host_conf,
-						       json_object_get(snapshot, "containers"),
-						       LONG_POLL_S);
-	command_print_json(refused_connections, JSON_COMPACT);
+	if (prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == server_pid)
+		refusals_print_stream(host_conf);
 }
 
 /* The containers of a cluster network on all hosts, also on dead ones, in netd's words. */
@@ -143,7 +147,7 @@ static const struct http_route {
 		      const struct request *rq); /* replaces @command */
 } http_routes[] = {
 	{ "/now", .print = print_live_map_snapshot },
-	{ "/refused", .print = print_refused_connections },
+	{ "/refused", .print = print_refusals },
 	{ "/tunnel", .print = print_tunnel_status },
 	{ "/endpoints", .print = print_cluster_endpoints },
 	{ "/networks", { "graph", "--all" }, 0 },
@@ -336,6 +340,7 @@ int command_serve_live_map(const struct host_conf *host_conf, struct command_lin
 	    bind(fd, (struct sockaddr *)&addr, len) < 0 || listen(fd, MAX_CHILDREN) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&addr, &len) < 0)
 		return err_sys(e, errno, "serve a page at 127.0.0.1:%u", port);
+	server_pid = getpid();
 	engine_cache_create();
 	dockerd_gate_set_unattended();
 	port = ntohs(addr.sin_port);

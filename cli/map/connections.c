@@ -4,14 +4,8 @@
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
-#include <linux/filter.h>
-#include <linux/if_packet.h>
 #include <linux/inet_diag.h>
 #include <linux/tcp.h>
-#include <net/ethernet.h>
-#include <netinet/ip.h>
-#include <netinet/ip6.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,13 +13,10 @@
 #include <time.h>
 
 #include "host/base/netd-request.h"
-#include "host/why/allow-list-steps.h"
-#include "host/why/probe.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/ip.h"
 #include "lib/base/json.h"
-#include "lib/base/strlist.h"
-#include "lib/firewall/lists/allow-log.h"
+#include "lib/base/memory.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sock-diag.h"
@@ -42,9 +33,9 @@ enum {
 #define STALLED_RETRANSMITS  3	   /* retransmissions after which a connection counts as stalled */
 #define FIRST_EPHEMERAL_PORT 32768 /* default start of ip_local_port_range */
 #define MAX_ENTRIES	     1000  /* entries per container; the rest are merged */
-#define MAX_EXPLAINED	     100   /* refusals by lists in one response */
 #define PROBE_AGE_MS	     5000  /* the default timeout of a health check */
-#define CONNECTION_KEY_SIZE  (2 * IP_STRLEN + 16)
+#define JUST_ENDED_MS	     2000 /* a connection that ended since then shows that the server answers */
+#define TIME_WAIT_MS	     60000 /* the kernel's TCP_TIMEWAIT_LEN */
 
 struct connection_scan {
 	const struct host_conf *host_conf;
@@ -55,7 +46,6 @@ struct connection_scan {
 	json_t *host_ips;      /* this host's addresses */
 	json_t *container_ips; /* addresses of the selected containers */
 	const json_t *container_rows;
-	bool is_waiting_for_refusals; /* so tasks may be newer than @health_targets */
 	const char *proto;
 	unsigned int n_entries; /* entries of the current namespace */
 };
@@ -134,8 +124,8 @@ static void resolve_published_port(const struct connection_scan *scan, char serv
 		}
 }
 
-static void format_connection_key(const char *client, const char *server, unsigned int port,
-				  const char *proto, char ret[CONNECTION_KEY_SIZE])
+void connections_format_key(const char *client, const char *server, unsigned int port,
+			    const char *proto, char ret[CONNECTION_KEY_SIZE])
 {
 	snprintf(ret, CONNECTION_KEY_SIZE, "%s %s %u/%s", client, server, port, proto);
 }
@@ -166,7 +156,6 @@ static void load_checked_tasks(struct connection_scan *scan)
 	const json_t *service, *port;
 	size_t i;
 
-	json_decref(scan->health_targets);
 	scan->health_targets = json_object();
 	(void)netd_request_send(scan->host_conf, "service.list", json_object(), NETD_REQUEST_MS,
 				&list, NULL);
@@ -177,20 +166,15 @@ static void load_checked_tasks(struct connection_scan *scan)
 	}
 }
 
-/* Returns whether this host is the client, and netd checks a task's health at that port. */
-static bool match_health_probe(struct connection_scan *scan, const char *client, const char *server,
-			       unsigned int port)
+/* Returns whether this host is the client, and netd checks a task's health at @target, "ADDRESS PORT". */
+static bool match_health_probe(struct connection_scan *scan, const char *client, const char *target)
 {
-	char key[CONNECTION_KEY_SIZE];
-
 	if (!json_object_get(scan->host_ips, client))
 		return false;
-	snprintf(key, sizeof(key), "%s %u", server, port);
-	if (!scan->health_targets ||
-	    (scan->is_waiting_for_refusals && !json_object_get(scan->health_targets, key)))
+	if (!scan->health_targets)
 		load_checked_tasks(scan);
 
-	return json_object_get(scan->health_targets, key);
+	return json_object_get(scan->health_targets, target);
 }
 
 /* Whether a server's socket is closed, or has got at most one segment of data, and that recently. */
@@ -221,11 +205,15 @@ static void count_socket(struct connection_scan *scan, const struct nlmsghdr *nl
 		counters = json_object_get(scan->counters, key = merged_key);
 	if (!counters) {
 		scan->n_entries++;
-		counters = json_pack("[i, i, i, i]", 0, 0, 0, 0);
+		counters = json_pack("[i, i, i, i, i]", 0, 0, 0, 0, TIME_WAIT_MS);
 		(void)json_object_set_new(scan->counters, key, counters);
 	}
 	if (m->idiag_state == LINKS_TIME_WAIT) {
+		const json_int_t age_ms = TIME_WAIT_MS - (json_int_t)m->idiag_expires;
+
 		add_to_json_counter(counters, 3, 1);
+		if (age_ms < json_integer_value(json_array_get(counters, 4)))
+			(void)json_integer_set(json_array_get(counters, 4), age_ms);
 		return;
 	}
 	info = parse_tcp_info(nlh);
@@ -268,16 +256,17 @@ static int record_socket_connection(const struct nlmsghdr *nlh, void *data)
 	if (is_server && !is_stalled && m->idiag_state == LINKS_ESTABLISHED &&
 	    json_object_get(scan->container_ips, client))
 		return 0;
+	snprintf(key, sizeof(key), "%s %u", server, port);
 	if (is_server && strcmp(scan->proto, "tcp") == 0 && could_be_probe(nlh) &&
-	    match_health_probe(scan, client, server, port))
+	    match_health_probe(scan, client, key))
 		return 0;
 	/* An unanswered connection keeps its original destination. */
 	if (!is_server && !is_stalled && m->idiag_state != LINKS_SYN_SENT &&
 	    strcmp(scan->proto, "tcp") == 0)
 		resolve_published_port(scan, server, &port);
-	format_connection_key(client, server, port, scan->proto, key);
-	format_connection_key(is_server ? "0.0.0.0" : client, is_server ? server : "0.0.0.0", 0,
-			      scan->proto, merged_key);
+	connections_format_key(client, server, port, scan->proto, key);
+	connections_format_key(is_server ? "0.0.0.0" : client, is_server ? server : "0.0.0.0", 0,
+			       scan->proto, merged_key);
 	count_socket(scan, nlh, is_stalled, key, merged_key);
 
 	return 0;
@@ -350,6 +339,16 @@ static json_t *collect_host_addresses(void)
 	return host;
 }
 
+static json_int_t ms_since(struct timespec then)
+{
+	struct timespec now = { 0 };
+
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+
+	return (json_int_t)(now.tv_sec - then.tv_sec) * 1000 +
+	       (now.tv_nsec - then.tv_nsec) / 1000000;
+}
+
 json_t *connections_list(const struct host_conf *host_conf, const json_t *rows,
 			 char *const *networks, int n)
 {
@@ -371,10 +370,11 @@ json_t *connections_list(const struct host_conf *host_conf, const json_t *rows,
 		struct stat st = { 0 };
 		char inode[24];
 
+		if (stat(netns, &st) == 0)
+			(void)json_object_set_new(row, "AgeMs", json_integer(ms_since(st.st_ctim)));
 		if (!is_in_selected_networks(row, networks, n))
 			continue;
 		/* heddle's records and an engine have different paths for one namespace. */
-		(void)stat(netns, &st);
 		snprintf(inode, sizeof(inode), "%llu", (unsigned long long)st.st_ino);
 		scan.listeners = json_object_get(seen, inode);
 		if (!scan.listeners) {
@@ -387,7 +387,9 @@ json_t *connections_list(const struct host_conf *host_conf, const json_t *rows,
 		(void)json_object_set(row, "Listens", scan.listeners);
 	}
 	json_object_foreach(scan.counters, key, value)
-		(void)json_object_del(scan.handshakes, key);
+		if (json_integer_value(json_array_get(value, 0)) > 0 ||
+		    json_integer_value(json_array_get(value, 4)) < JUST_ENDED_MS)
+			(void)json_object_del(scan.handshakes, key);
 	json_object_foreach(scan.host_ips, key, value)
 		(void)json_array_append_new(addresses, json_string(key));
 
@@ -395,145 +397,23 @@ json_t *connections_list(const struct host_conf *host_conf, const json_t *rows,
 			 "addresses", addresses);
 }
 
-/* ---- refused connections ------------------------------------------------------- */
-
-/* Matches TCP RST+ACK with sequence number 0, which only a refused SYN gets, unless that SYN was why's. */
-static const struct sock_filter tcp_reset_filter[] = {
-	BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 0),
-	BPF_STMT(BPF_ALU | BPF_RSH | BPF_K, 4),
-	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 6, 4, 0),
-	BPF_STMT(BPF_LD | BPF_B | BPF_ABS, offsetof(struct iphdr, protocol)),
-	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_TCP, 0, 13),
-	BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 0),
-	BPF_STMT(BPF_JMP | BPF_JA, 3),
-	BPF_STMT(BPF_LD | BPF_B | BPF_ABS, offsetof(struct ip6_hdr, ip6_nxt)),
-	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_TCP, 0, 9),
-	BPF_STMT(BPF_LDX | BPF_IMM, sizeof(struct ip6_hdr)),
-	BPF_STMT(BPF_LD | BPF_B | BPF_IND, 13),
-	BPF_STMT(BPF_ALU | BPF_AND | BPF_K, 0x14),
-	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0x14, 0, 5),
-	BPF_STMT(BPF_LD | BPF_W | BPF_IND, 4),
-	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 3),
-	BPF_STMT(BPF_LD | BPF_W | BPF_IND, 8),
-	BPF_STMT(BPF_ALU | BPF_AND | BPF_K, PROBE_SEQ_MASK),
-	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PROBE_SEQ_MARK, 0, 1),
-	BPF_STMT(BPF_RET | BPF_K, 0),
-	BPF_STMT(BPF_RET | BPF_K, 128),
-};
-
-static int open_tcp_reset_capture(void)
+void connections_remove_health_probes(const struct host_conf *host_conf, json_t **host_ips,
+				      json_t *refusals)
 {
-	const struct sock_fprog program = { ARRAY_SIZE(tcp_reset_filter),
-					    (struct sock_filter *)tcp_reset_filter };
-	const struct sockaddr_ll all = { .sll_family = AF_PACKET,
-					 .sll_protocol = htons(ETH_P_ALL) };
-	const int yes = 1;
-	AUTO_FD int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	AUTO(connection_scan_clear) struct connection_scan scan = { .host_conf = host_conf };
+	const json_t *value;
+	const char *key;
+	void *next;
 
-	/* Outgoing packets would be cloned before the filter runs. */
-	if (fd < 0 || setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &yes, sizeof(yes)) < 0 ||
-	    setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program)) < 0 ||
-	    bind(fd, (const void *)&all, sizeof(all)) < 0)
-		return -1;
+	if (!*host_ips && json_object_size(refusals) > 0)
+		*host_ips = collect_host_addresses();
+	scan.host_ips = json_incref(*host_ips);
+	json_object_foreach_safe(refusals, next, key, value) {
+		const char *server = strchr(key, ' ') + 1;
+		AUTO_FREE char *client = xstrndup(key, (size_t)(server - 1 - key));
+		AUTO_FREE char *target = xstrndup(server, strcspn(server, "/"));
 
-	return MOVE_FD(fd);
-}
-
-bool connections_parse_tcp_reset(const uint8_t *packet, size_t len, struct refused_connection *ret)
-{
-	const uint8_t first_byte = len > 0 ? packet[0] : 0;
-	const bool v6 = first_byte >> 4 == 6;
-	const size_t tcp_offset = v6 ? sizeof(struct ip6_hdr) : 4u * (first_byte & 15u);
-	struct ip_addr server = { .family = v6 ? AF_INET6 : AF_INET }, client = server;
-
-	if (tcp_offset < sizeof(struct iphdr) || len < tcp_offset + 2)
-		return false;
-	memcpy(server.bytes, packet + (v6 ? 8 : 12), ip_size(server.family));
-	memcpy(client.bytes, packet + (v6 ? 24 : 16), ip_size(client.family));
-	(void)ip_str(&server, ret->server);
-	(void)ip_str(&client, ret->client);
-	ret->port = packet[tcp_offset] << 8u | packet[tcp_offset + 1];
-
-	return true;
-}
-
-/* A list's resets are outgoing packets of this host, so the capture misses them. */
-static void add_logged_refusals(const struct host_conf *host_conf, const char *network,
-				int64_t since_us, json_t *refusals)
-{
-	AUTO(allow_log_entries_clear) struct allow_log_entries entries = { 0 };
-	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
-	char local[IP_STRLEN], peer[IP_STRLEN], protocol[ALLOW_LOG_PROTOCOL_STRLEN];
-	char key[CONNECTION_KEY_SIZE];
-
-	if (allow_log_open(network, &log) < 0 || !log.header.logger_state.heartbeat_us)
-		return;
-	(void)allow_log_read_table(&log, ALLOW_LOG_EGRESS, &entries);
-	for (size_t i = 0; i < entries.count; i++) {
-		const struct allow_log_entry *entry = &entries.items[i];
-		const bool is_egress = entry->kind == ALLOW_LOG_EGRESS;
-
-		if (entry->verdict != ALLOW_LOG_REFUSED || entry->is_why_probe || !entry->port ||
-		    entry->last_seen_us < since_us)
-			continue;
-		(void)ip_str(&entry->container_ip, local);
-		(void)ip_str(&entry->peer, peer);
-		format_connection_key(is_egress ? local : peer, is_egress ? peer : local,
-				      entry->port, allow_log_format_protocol(entry, protocol), key);
-		/* The first ones show the fault, and each explanation reads the networks' files. */
-		if (json_object_size(refusals) < MAX_EXPLAINED)
-			(void)json_object_set_new(refusals, key,
-						  why_explain_list_refusal(host_conf, network,
-									   entry));
+		if (match_health_probe(&scan, client, target))
+			(void)json_object_del(refusals, key);
 	}
-}
-
-static void find_logged_refusals(const struct host_conf *host_conf, int64_t since_us,
-				 json_t *refusals)
-{
-	AUTO(strlist_clear) struct strlist networks = { 0 };
-
-	allow_log_list_networks(&networks);
-	for (size_t i = 0; i < networks.count; i++)
-		add_logged_refusals(host_conf, networks.items[i], since_us, refusals);
-}
-
-json_t *connections_wait_refused(const struct host_conf *host_conf, const json_t *rows, int seconds)
-{
-	AUTO(connection_scan_clear)
-	struct connection_scan scan = { .host_conf = host_conf,
-					.host_ips = collect_host_addresses(),
-					.container_ips = collect_container_addresses(rows, NULL, 0),
-					.is_waiting_for_refusals = true };
-	AUTO_FD int fd = open_tcp_reset_capture();
-	struct pollfd pollfd = { .fd = fd, .events = POLLIN };
-	const time_t end = time(NULL) + seconds;
-	/* The page pauses between two requests. */
-	const int64_t since_us = allow_log_now() - 3 * US_PER_S;
-	time_t read_logs_at = 0;
-	json_t *refusals = json_object();
-	struct refused_connection refused;
-	uint8_t packet[128];
-	char key[CONNECTION_KEY_SIZE];
-
-	while (fd >= 0 && json_object_size(refusals) == 0 && time(NULL) < end &&
-	       poll(&pollfd, 1, 1000) >= 0) {
-		ssize_t len = 0;
-
-		if (pollfd.revents)
-			len = recv(fd, packet, sizeof(packet), 0);
-		if (read_logs_at != time(NULL)) {
-			read_logs_at = time(NULL);
-			find_logged_refusals(host_conf, since_us, refusals);
-		}
-		if (len <= 0 || !connections_parse_tcp_reset(packet, (size_t)len, &refused) ||
-		    (!json_object_get(scan.container_ips, refused.server) &&
-		     !json_object_get(scan.container_ips, refused.client)) ||
-		    match_health_probe(&scan, refused.client, refused.server, refused.port))
-			continue;
-		format_connection_key(refused.client, refused.server, refused.port, "tcp", key);
-		(void)json_object_set_new(refusals, key, json_true());
-	}
-
-	return refusals;
 }

@@ -8,23 +8,17 @@
 #define MAP_CONNECTIONS_H
 
 #include <jansson.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 
 #include "lib/base/ip.h"
 
 struct host_conf;
 
-struct refused_connection {
-	char client[IP_STRLEN], server[IP_STRLEN];
-	unsigned int port;
-};
+#define CONNECTION_KEY_SIZE (2 * IP_STRLEN + 16)
 
 /**
  * connections_list() - the connections of containers
  * @rows:	of ps_format_attachment_row(); each that is looked at gets the member Listens: {"80/tcp": true, …}, or
- *		null if its namespace is not this user's to enter
+ *		null if its namespace is not this user's to enter.  All get AgeMs, the age of that namespace.
  * @networks:	@n names of networks whose containers are looked at; none: all
  *
  * A key has a client's address, a server's, and its port, as the container sees them; for a published
@@ -33,23 +27,23 @@ struct refused_connection {
  *
  * Return: an object, owned by the caller, with
  *	"links": {"10.1.0.2 10.1.0.3 80/tcp": [connections, those without an answer, bytes,
- *		connections that ended in the last minute], …}
- *	"handshakes": {KEY: true, …}, for other keys with a SYN that has not been retransmitted yet
+ *		connections that ended in the last minute, ms since the last of them ended], …}
+ *	"handshakes": {KEY: true, …}, with a SYN that has not been retransmitted yet, unless another
+ *		connection of that key is open or has just ended
  *	"addresses": [ADDRESS, …] of this host
  */
 json_t *connections_list(const struct host_conf *host_conf, const json_t *rows,
 			 char *const *networks, int n);
 
-/*
- * Waits up to @seconds for a refused connection from or to a container, other than heddle's own probes.
- * Return: {KEY: true}, owned by the caller; {} on timeout, or without permission to capture.  If an
- * allow-list has refused it, the value is {"Network": …, "List": "allow-egress", "cause": …, "fix": …}.
- */
-json_t *connections_wait_refused(const struct host_conf *host_conf, const json_t *rows,
-				 int seconds);
+void connections_format_key(const char *client, const char *server, unsigned int port,
+			    const char *proto, char ret[CONNECTION_KEY_SIZE]);
 
-/* Parses the IP packet of a TCP reset. Return: false if it is truncated. */
-bool connections_parse_tcp_reset(const uint8_t *packet, size_t len, struct refused_connection *ret);
+/*
+ * Deletes netd's health probes from @refusals, an object with such keys.  @host_ips: the caller's cache of
+ * this host's addresses, which is filled if it is NULL
+ */
+void connections_remove_health_probes(const struct host_conf *host_conf, json_t **host_ips,
+				      json_t *refusals);
 
 /*
  * @text: "127.0.0.1:8080-8089->80-89/tcp". Return: the container port for @port of @address, or 0.

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "host/engines/recent-events.h"
 #include "host/inventory/inventory.h"
 #include "host/why/engine-networks.h"
 #include "lib/base/cleanup.h"
@@ -22,7 +23,7 @@
 #define MAX_AGE_S	30
 #define SETTLE_S	3 /* an engine lists a container a moment after it has created its interfaces */
 #define RENEWAL_WAIT_S	4  /* well below the time after which the page counts as stale */
-#define PAUSE_FACTOR	10 /* a renewal for crashes takes about a tenth of the time at most */
+#define PAUSE_FACTOR	30 /* renewals for crashes take about a thirtieth of the time at most */
 #define MAX_CACHE_BYTES (64 << 20)
 
 /* Bytes of the cache's file.  Reading needs LOCK_CONTENT too, as all processes share one file offset. */
@@ -95,10 +96,27 @@ static bool is_fresh(const json_t *cached, json_int_t stamp)
 	       seconds_since_boot() < json_integer_value(json_object_get(cached, "expires"));
 }
 
-/* Asks the engines.  Only root gets the crashes, which are of all users' containers on any network. */
+/* Asks the engines.  Only root gets the crashes and events, which are of all users' containers on any network. */
 static json_t *load_rows(const struct host_conf *host_conf)
 {
-	return engine_networks_load_rows(host_conf, geteuid() == 0);
+	json_t *engines = engine_networks_load_rows(host_conf, geteuid() == 0);
+
+	if (geteuid() == 0)
+		(void)json_object_set_new(engines, "events", recent_events_list());
+
+	return engines;
+}
+
+static bool has_crashes(const json_t *engines)
+{
+	const json_t *event;
+	size_t i;
+
+	json_array_foreach(json_object_get(engines, "events"), i, event)
+		if (json_integer_value(json_object_get(event, "ExitStatus")) != 0)
+			return true;
+
+	return json_array_size(json_object_get(engines, "crashes")) > 0;
 }
 
 /*
@@ -109,7 +127,7 @@ static json_int_t get_max_age_s(const json_t *engines, int64_t load_ms)
 {
 	const json_int_t pause_s = PAUSE_FACTOR * load_ms / 1000;
 
-	if (json_array_size(json_object_get(engines, "crashes")) == 0 || pause_s > MAX_AGE_S)
+	if (!has_crashes(engines) || pause_s > MAX_AGE_S)
 		return MAX_AGE_S;
 
 	return pause_s > SETTLE_S ? pause_s : SETTLE_S;

@@ -16,7 +16,10 @@ struct host_conf;
 /* Call it once, before the processes fork.  If it fails, each of them asks the engines. */
 void engine_cache_create(void);
 
-/* Return: as engine_networks_load_rows().  If an engine takes seconds, the last answer, and "unseen" says so. */
+/*
+ * Return: as engine_networks_load_rows(), and for root with the "events" of recent-events.h.  If an engine
+ * takes seconds, the last answer, and "unseen" says so.
+ */
 json_t *engine_cache_get_rows(const struct host_conf *host_conf);
 
 #endif

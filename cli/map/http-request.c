@@ -66,7 +66,8 @@ const struct request_error *map_parse_http_request(char *text, const char *key, 
 		"403 Forbidden", "Open this page by the address that heddle map printed."
 	};
 	static const struct request_error unauthorized = {
-		"401 Unauthorized", "The key in the URL does not match this heddle map process."
+		"401 Unauthorized", "The key in the URL does not match this heddle map process. "
+				    "Open the address that it has printed."
 	};
 	const bool is_same_origin = is_loopback_host_header(find_http_header(text, "\r\nHost:")) &&
 				    !find_http_header(text, "\r\nOrigin:");

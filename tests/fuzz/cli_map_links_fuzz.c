@@ -2,20 +2,19 @@
 /* cli_map_links_fuzz - fuzz heddle map's parser of packets that reject a connection */
 #include "tests/fuzz/fuzz.h"
 
-#include <string.h>
-
-#include "cli/map/connections.h"
+#include "cli/map/refusal-capture.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct refused_connection is = { .port = 70000 };
+	struct syn_reply is = { 0 };
 
-	if (!connections_parse_tcp_reset(data, size, &is)) {
-		MUST(is.port == 70000);
+	if (!capture_parse_reply(data, size, &is)) {
+		MUST(!ip_is_set(&is.client));
 		return 0;
 	}
-	MUST(size >= 22 && is.port <= 65535);
-	MUST(strpbrk(is.client, ".:") && strpbrk(is.server, ".:"));
+	MUST(size >= 34);
+	MUST(ip_is_set(&is.client) && is.client.family == is.server.family);
+	(void)capture_get_tag(&is);
 
 	return 0;
 }

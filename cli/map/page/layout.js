@@ -10,6 +10,7 @@ const MAX_COLUMNS = 4, MAX_TALL_ROWS = 6, MAX_CHIPS = 8, MAX_TAGS = 4;
 const MAX_STACKED = 3;                     /* more networks stand side by side */
 const DENSE_CARDS = 24, DENSE_LINKS = 40;  /* a network with more has small cards, and lines only for the card in focus */
 const COLUMN_GAP = 44, ROOM_GAP = 16, BOX_PADDING = 42, MIN_CARD_WIDTH = 120; /* pixels, as in style.css */
+const LONG_NAME = 14, MAX_CARD_WIDTH = 360;                                   /* characters; pixels */
 const ENGINE_NAMES = { docker: 'Docker', podman: 'Podman' };
 
 const columnOf = new Map();        /* by a card's key */
@@ -47,18 +48,26 @@ function assignHues(rooms) {
 	}
 }
 
+const isCrashed = c => crashes.some(crash => crash.ID === c.id);
+
+/* Returns a card's name.  Of a long one, what gives way is the Compose project, which its neighbours share; the rest wraps. */
+function drawName({ name, project }) {
+	const hasPrefix = name.length > LONG_NAME && project && name.startsWith(project) && name !== project;
+	return hasPrefix ? el('b', 'split', el('s', '', project), el('em', '', name.slice(project.length))) : el('b', '', name);
+}
+
 function drawCard(c) {
 	const tag = (classes, text, title) => Object.assign(el('i', classes, text), { title });
 	const firstPorts = [...c.ports].sort((a, b) => b.dead - a.dead).slice(0, MAX_TAGS); /* a dead port is never left out */
 	const others = unique(cardsOf(c).map(o => o.network)).filter(name => name !== c.network);
-	c.el = button('card', () => choose(c), el('b', '', c.name), el('span', '', c.ips[0]),
+	c.el = button('card', () => choose(c), drawName(c), c.leftAt ? el('i', isCrashed(c) ? 'bad' : '', describeDeparture(c).tag) : el('span', '', c.ips[0]),
 		c.service && [tag(c.service.running < c.service.wanted ? 'bad' : '', `${c.service.running}/${c.service.wanted} tasks`, 'tasks that are ready'), el('i', '', 'service')],
 		c.silent && el('i', 'bad', 'unreachable'), c.gone && el('i', 'bad', 'gone'),
 		c.ports.filter(p => firstPorts.includes(p)).map(p => tag(p.dead ? 'bad' : '', ':' + p.text.replace(/.*:/, ''),
 			p.dead ? `no program listens on ${p.to}` : `port ${p.text} of ${c.service ? 'each' : 'the'} host leads to ${p.to}`)),
 		c.ports.length > MAX_TAGS && el('i', '', `+${c.ports.length - MAX_TAGS}`),
 		others.slice(0, MAX_TAGS).map(name => Object.assign(withStyle(el('u'), { '--hue': hues.get(name) }), { title: 'also on ' + name })));
-	c.el.classList.toggle('gone', c.gone || c.silent);
+	c.el.classList.toggle('gone', c.gone || c.silent || !!c.leftAt);
 	c.el.title = [c.name, ...c.ips].join('  ');
 	c.el.onpointerenter = () => point(c);
 	c.el.onfocus = () => c.el.matches(':focus-visible') && point(c);
@@ -93,7 +102,7 @@ function placeCards(own, maxColumns) {
 /* Returns the grid of one host's cards on a network, and the width in pixels that it should get. */
 function drawGrid(own, isDense, space) {
 	const longest = Math.max(...own.map(c => c.name.length)), isLoose = isDense || !links.some(l => isInnerLink(l) && own.includes(l.from) && own.includes(l.to));
-	const cardWidth = Math.min(230, isDense ? Math.max(90, longest * 7 + 22) : Math.max(150, longest * 7.5 + 22, ...own.map(c => 105 + c.ports.length * 48)));
+	const cardWidth = Math.min(isDense ? 230 : MAX_CARD_WIDTH, isDense ? Math.max(90, longest * 7 + 22) : Math.max(150, longest * 7.5 + 22, ...own.map(c => 105 + c.ports.length * 48)));
 	if (isLoose) {
 		const grid = withStyle(el('div', isDense ? 'grid loose dense' : 'grid loose', own.map(drawCard)), { '--card-width': cardWidth + 'px' });
 		return [grid, Math.ceil(own.length / (isDense ? 7 : 3)) * (cardWidth + 12) - 12];
@@ -101,7 +110,7 @@ function drawGrid(own, isDense, space) {
 	const places = [...placeCards(own, Math.max(1, Math.floor((space + COLUMN_GAP) / (MIN_CARD_WIDTH + COLUMN_GAP))))];
 	const [columns, rows] = [0, 1].map(axis => 1 + Math.max(...places.map(([, place]) => place[axis])));
 	const grid = el('div', rows > MAX_TALL_ROWS ? 'grid flat' : 'grid', places.map(([c, [x, y]]) => withStyle(drawCard(c), { 'grid-area': `${y + 1} / ${x + 1}` })));
-	return [withStyle(grid, { '--columns': columns }), rows > MAX_TALL_ROWS ? space : columns * (cardWidth + COLUMN_GAP) - COLUMN_GAP];
+	return [withStyle(grid, { '--columns': columns, '--card-width': cardWidth + 'px' }), rows > MAX_TALL_ROWS ? space : columns * (cardWidth + COLUMN_GAP) - COLUMN_GAP];
 }
 
 /* Returns [option, entries] for each allow-list of a network. */
@@ -140,9 +149,9 @@ function drawRoom(name, own, space) {
 	return withStyle(room, { '--hue': hues.get(name), '--width': `calc(${100 / perRow}% - ${ROOM_GAP}px)` });
 }
 
-/* Returns [name, cards] for each network: first those with published ports, last the internal ones. */
+/* Returns [name, cards] for each network: first those with published ports, then the internal ones, and last the containers without a network. */
 function sortRooms() {
-	const exposure = ([name, own]) => own.some(c => c.ports.length) * 2 + !networkOf(name).Internal;
+	const exposure = ([name, own]) => name === NO_NETWORK ? -1 : own.some(c => c.ports.length) * 2 + !networkOf(name).Internal;
 	const sorted = [...cards].sort((a, b) => naturalOrder(a.name, b.name));
 	return [...groupBy(sorted, c => c.network)].sort((a, b) => exposure(b) - exposure(a) || naturalOrder(a[0], b[0]));
 }
@@ -156,7 +165,7 @@ function drawRooms() {
 	denseNetworks = new Set(rooms.filter(([name, own]) => own.length > DENSE_CARDS || inner.get(name)?.length > DENSE_LINKS).map(([name]) => name));
 	const layout = JSON.stringify([space, hostName, [...denseNetworks], shown.size || describeEmptyMap(), rooms.map(([name, own]) => [
 		el('div', '', drawRoomHeading(networkOf(name), own)).textContent,
-		own.map(c => [c.key, c.name, c.ips, c.ports, c.gone, c.silent, c.service, cardsOf(c).length, columnOf.get(c.key)])])]);
+		own.map(c => [c.key, c.name, c.ips, c.ports, c.gone, c.silent, c.service, c.leftAt && [describeDeparture(c).tag, isCrashed(c)], cardsOf(c).length, columnOf.get(c.key)])])]);
 	if (layout === drawnLayout && [...shown].every(c => c.el)) return;
 
 	const focused = cards.find(c => c.el === document.activeElement);
@@ -181,5 +190,5 @@ function drawCounts() {
 	const open = links.reduce((sum, l) => sum + l.open, 0), ended = links.reduce((sum, l) => sum + l.ended, 0);
 	const hosts = nodes.length > 1 ? nodes.map(n => [el('span', n.State === 'alive' ? 'yes' : 'no', n.State === 'alive' ? '● ' : '✕ '), n.Name + ' ']) : [hostName + ' '];
 	update($('count'), hosts.length > MAX_CHIPS ? `${hostName} · ${hosts.length} hosts ` : hosts, '· ', [plural(countContainers(cards), 'container'),
-		plural(unique(cards.map(c => c.network)).length, 'network'), plural(open + ended, 'connection') + (ended ? ` in the last minute, ${open} open` : '')].join(' · '));
+		plural(unique(cards.filter(c => !c.leftAt).map(c => c.network)).length, 'network'), plural(open + ended, 'connection') + (ended ? ` in the last minute, ${open} open` : '')].join(' · '));
 }

@@ -5,18 +5,15 @@
  * A card is a container, a service or this host on one network; the cards of one container share `id`.  A link is all
  * connections from one card to a port of another.  The server names connections by a key: "CLIENT SERVER PORT/PROTOCOL".
  */
-const REFUSED_MS = 60000;    /* how long a refusal stays on the map */
-const UNANSWERED_MS = 15000; /* the same for an unanswered connection: programs pause between attempts */
-const HANDSHAKE_MS = 10000;  /* two incomplete handshakes within this time count as unanswered */
 const FIRST_CLIENT_PORT = 32768;
+const CLOCK_SLACK_MS = 50; /* the ages in one response are not taken at the same moment */
 
 const outside = { name: 'Outside', id: 'outside', key: 'outside', el: $('outside'), ips: [], ports: [] };
 let networks = new Map(), nodes = [], findings = [], crashes = [], hasTunnel = false, hostName = '', isRoot = false;
-let cards = [], cardsById = new Map(), links = [], outsideAddresses = [];
-let sockets = new Map();      /* by key: [connections, unanswered, bytes, ended] */
-const failures = new Map();   /* by key: { until, isRefused, list, isNew } */
-const handshakes = new Map(); /* by key: when it was last seen */
-let endpoints = new Map();    /* by address: { run, listens } of its card at the last refresh */
+let cards = [], cardsById = new Map(), links = [], outsideAddresses = [], hostAddresses = new Set();
+let cardsByIp = new Map(); /* without those that have left */
+let sockets = new Map();   /* by key: [connections, unanswered, bytes, ended, when it was last open, bytes per second] */
+let endpoints = new Map(); /* by address: { card, since, run, listens } at the last refresh */
 
 /* ---- networks and cards ---- */
 
@@ -26,7 +23,7 @@ const subnetsOf = net => net.IPAM?.Config || [];
 const isEncrypted = net => net.Scope === 'swarm' && !net.Engine && (hasTunnel || ['encrypted', 'secure'].some(key => /^(|1|t|true)$/i.test(net.Options?.[key])));
 const cardsOf = c => cardsById.get(c.id) || [];
 const isContainer = c => c !== outside && c.id !== 'host' && !c.service;
-const countContainers = list => unique(list.filter(isContainer).map(c => c.id)).length;
+const countContainers = list => unique(list.filter(c => isContainer(c) && !c.leftAt).map(c => c.id)).length;
 
 /* Returns all DNS names of a card, including its aliases and its Compose service. */
 const dnsNames = c => c.names || networkOf(c.network).Containers?.[c.id]?.DNSNames || [];
@@ -38,7 +35,7 @@ const isPlainName = name => /^\w[\w.-]*$/.test(name);
 /* Returns what `heddle why` calls a container of this host: its name, or its ID if the name is ambiguous or needs quotes. */
 function whyName(c) {
 	if (c === outside || c.id === 'host') return c.id;
-	const isTaken = ['host', 'localhost', 'outside'].includes(c.name) || cards.some(o => !o.node && !o.service && o.id !== c.id && [o.name, o.id].includes(c.name));
+	const isTaken = ['host', 'localhost', 'outside'].includes(c.name) || cards.some(o => !o.node && !o.service && !o.leftAt && o.id !== c.id && [o.name, o.id].includes(c.name));
 	return !isTaken && isPlainName(c.name) ? c.name : shortId(c.id);
 }
 
@@ -67,92 +64,64 @@ function knownPorts(c) {
 
 /*
  * Returns a card for each row of `heddle ps`.  An existing card keeps its identity, and its listeners if this refresh skipped it.
- * `run` changes when the container is restarted or replaced.
+ * `run` changes when the container is restarted or replaced.  `since` is the earliest time at which it can have had its addresses.
  */
-function makeCards(rows) {
+function makeCards(rows, time = Date.now()) {
 	const old = new Map(cards.map(c => [c.key, c]));
 	return rows.map(r => {
 		const id = r.ID || r.Name || '', key = [id, r.Network, r.Interface, r.Node].join(' '), card = old.get(key) || { key };
-		const listens = r.Listens === undefined ? card.listens : r.Listens;
+		const listens = r.Listens === undefined ? card.listens : r.Listens, ips = (r.Addresses || []).map(withoutPrefix);
+		/* A container that is starting may have its address before its namespace, and so no age. */
+		const ageMs = r.AgeMs ?? (!r.Node && ips.some(ip => endpoints.has(ip) || formerHolders.has(ip)) ? 0 : Infinity);
+		const since = String(ips) === String(card.ips) && !card.leftAt ? card.since : time - ageMs - CLOCK_SLACK_MS;
 		return Object.assign(card, {
 			id: id + (r.Node ? '@' + r.Node : ''), engineId: id, run: `${id} ${r.NetNS}`, name: shortId(r.Name || '') || id.slice(0, 12) || 'unnamed', names: r.Names,
 			network: r.Network || 'unknown network', node: r.Node || '', engine: r.Engine || '', project: r.Project || '', composeService: r.Service || '',
-			ips: (r.Addresses || []).map(withoutPrefix), ports: unique(r.Ports || []).sort(naturalOrder).map(p => parsePort(p, listens)), listens, service: r.ClusterService,
+			hostInterface: r.HostInterface, ips, since, leftAt: 0, ports: unique(r.Ports || []).sort(naturalOrder).map(p => parsePort(p, listens)), listens, service: r.ClusterService,
 			gone: r.Status === 'gone', silent: r.Status === 'silent', isClosed: listens === null && r.Status === 'alive',
+			wasServer: card.wasServer || Object.keys(listens || {}).some(port => port.endsWith('/tcp')),
 		});
 	});
 }
 
 /* ---- links ---- */
 
-/* Whether a link fails for another reason than an allow-list. */
-const isBroken = l => !!l.failure && !l.failure.list;
-
-/* Records the response of /refused, whose values are objects if an allow-list refused. */
-function takeRefusals(refused) {
-	for (const [key, by] of Object.entries(refused))
-		failures.set(key, { until: Date.now() + REFUSED_MS, isRefused: true, list: by?.List ? by : null, isNew: true });
-}
-
-/*
- * Forgets a failure if, since the last refresh, its server has begun to listen on the port, or one of its containers has stopped or
- * restarted.  A client that still fails is seen again at its next attempt.
- */
-function dropOutdatedFailures(byIp) {
-	const before = endpoints, hasRunEnded = ip => before.has(ip) && before.get(ip).run !== endpoints.get(ip)?.run;
-	endpoints = new Map([...byIp].map(([ip, { run, listens }]) => [ip, { run, listens }]));
-	for (const [key, failure] of failures) {
-		const [client, server, port] = key.split(' '), isListening = at => at.get(server)?.listens?.[port];
-		if (!failure.list && (hasRunEnded(client) || hasRunEnded(server) || isListening(endpoints) && !isListening(before))) failures.delete(key);
-	}
-}
-
-/* Updates `failures` from a response of /now.  @before has the previous sockets.  @isSkipped tells the keys that this refresh did not read. */
-function trackFailures(now, before, isSkipped) {
-	const time = Date.now(), markUnanswered = key => failures.set(key, { until: time + UNANSWERED_MS });
-	for (const [key, [connections, unanswered, , ended]] of Object.entries(now.links || {})) {
-		/* A short connection shows only by its end.  It proves no fix if another was refused since the last refresh. */
-		const hasSucceeded = ended > (before.get(key)?.[3] || 0) && !failures.get(key)?.isNew;
-		handshakes.delete(key);
-		if (unanswered) markUnanswered(key);
-		else if (connections || hasSucceeded) failures.delete(key);
-	}
-	/* Any handshake can be caught under way once.  A blocked client that gives up before it retransmits is caught again. */
-	for (const key of Object.keys(now.handshakes || {})) {
-		if (handshakes.has(key) && !failures.get(key)?.isRefused) markUnanswered(key);
-		handshakes.set(key, time);
-	}
-	for (const [key, seen] of handshakes)
-		if (time - seen > HANDSHAKE_MS && !isSkipped(key)) handshakes.delete(key);
-	for (const [key, failure] of failures) {
-		failure.isNew = false;
-		if (time > failure.until && !isSkipped(key)) failures.delete(key);
-	}
-}
+/* Returns { key, client, server, port, from, to } for each key whose ends are known.  A lookup has a name as its server, and no port. */
+const findConnections = () => unique([...sockets.keys(), ...failures.keys()]).flatMap(key => {
+	const [client, server, port] = key.replace('/tcp', '').split(' '), failure = failures.get(key);
+	const [connections = 0, unanswered = 0, , , activeAt] = sockets.get(key) || [], at = failure?.at || activeAt, isOpen = connections > unanswered;
+	if (!port) return [];
+	const from = findHolder(client, at, isOpen), to = findHolder(server, at, isOpen, failure);
+	/* A resolver asks its upstream for the name of a container that has left, and the list is not what is wrong then. */
+	const isOfDeparted = port === '0/dns' && cards.some(c => c.leftAt && [c.name, c.composeService, ...dnsNames(c)].includes(server));
+	return from && to && !(failure && from.leftAt) && !isOfDeparted ? { key, client, server, port: port === '0/dns' ? '' : port, from, to } : [];
+});
 
 /* Returns a row for this host on each network where it talks to a container, as a web server in front of containers does. */
-function hostRows(keys, byIp, hostAddresses) {
-	const ends = keys.map(key => key.split(' ')).flatMap(([client, server]) => [[client, server], [server, client]]);
-	const own = ends.filter(([ip, peer]) => hostAddresses.has(ip) && !byIp.has(ip) && byIp.has(peer));
-	return [...groupBy(own, ([, peer]) => byIp.get(peer).network)].map(([Network, pairs]) => (
-		{ ID: 'host', Name: 'this host', Network, Addresses: unique(pairs.map(([ip]) => ip)).sort(naturalOrder) }));
+function hostRows(connections) {
+	const own = connections.flatMap(c => [[c.client, c.from, c.to], [c.server, c.to, c.from]]).filter(([ip, end, peer]) => end === outside && hostAddresses.has(ip) && peer !== outside);
+	return [...groupBy(own, ([, , peer]) => peer.network)].map(([Network, ends]) => (
+		{ ID: 'host', Name: 'this host', Network, Addresses: unique(ends.map(([ip]) => ip)).sort(naturalOrder) }));
 }
 
-/* Returns the links of @keys.  Machines outside share a link, except for servers that fail.  @before has the sockets of @seconds ago. */
-function makeLinks(keys, findCard, before, seconds) {
-	const found = new Map();
-	for (const key of keys) {
-		const [client, server, port] = key.replace('/tcp', '').split(' '), from = findCard(client, server), to = findCard(server, client);
-		const [connections = 0, unanswered = 0, bytes = 0, ended = 0] = sockets.get(key) || [], failure = failures.get(key);
-		if (from === to || !port) continue;
+/* Returns the links of @connections.  Machines outside share a link, except for servers that fail.  @hosts: the cards of this host */
+function makeLinks(connections, hosts) {
+	const found = new Map(), findCard = (ip, end, peer) => end === outside && hostAddresses.has(ip) && hosts.find(h => h.network === peer.network) || end;
+	for (const { key, client, server, port, ...ends } of connections) {
+		const from = findCard(client, ends.from, ends.to), to = findCard(server, ends.to, ends.from);
+		const [open = 0, unanswered = 0, , ended = 0, , rate = 0] = sockets.get(key) || [], failure = failures.get(key);
+		if (from === to) continue;
 		const id = [from.key, to.key, to !== outside || failure ? port : '', failure ? (to === outside ? server : 'fails') : ''].join('|');
 		const link = found.get(id) || { key: id, from, to, port, client, server, failure, open: 0, ended: 0, rate: 0, peers: new Set() };
-		link.open += connections - unanswered;
+		link.open += open - unanswered;
 		link.ended += ended;
-		link.rate += before.has(key) ? Math.max(0, bytes - before.get(key)[2]) / seconds : 0;
+		link.rate += rate;
 		if (from === outside || to === outside) link.peers.add(from === outside ? client : server);
 		found.set(id, link);
 	}
+	/* A container takes its sockets with it. */
+	for (const l of links.filter(l => (l.from.leftAt || l.to.leftAt) && !l.failure && !l.task && !found.has(l.key) && !found.has(l.key + 'fails')))
+		if ([l.from, l.to].every(c => c === outside || cardsOf(c).includes(c))) found.set(l.key, { ...l, open: 0, ended: 0, rate: 0 });
 	return [...found.values()];
 }
 
@@ -161,32 +130,45 @@ const makeTaskLinks = () => cards.filter(c => c.service).flatMap(from => cards.f
 	return task ? [{ key: `${from.key}|${to.key}`, from, to, task, open: 0, ended: 0, rate: 0, peers: new Set() }] : [];
 }));
 
+function setCards(all) {
+	cards = all;
+	cardsById = groupBy(cards, c => c.id);
+}
+
+/* Rebuilds the links, and the cards of this host, from `sockets` and `failures`. */
+function updateLinks() {
+	const connections = findConnections(), hosts = makeCards(hostRows(connections));
+	setCards([...cards.filter(c => c.id !== 'host'), ...hosts]);
+	links = [...makeLinks(connections, hosts), ...makeTaskLinks()];
+	outsideAddresses = unique(links.flatMap(l => [...l.peers])).sort(naturalOrder);
+}
+
 /*
  * Rebuilds the cards and links from a response of /now and the state of the cluster.  @read names the networks whose sockets the
- * response has, or is empty for all; the others keep their connections.  @seconds have passed since the last response.
+ * response has, or is empty for all; the others keep their connections.  It arrived at @time.
  */
-function takeSnapshot(now, cluster, read, seconds) {
+function takeSnapshot(now, cluster, read, time) {
 	({ nodes, hasTunnel } = cluster);
-	const own = makeCards([...now.containers || [], ...cluster.rows]), before = sockets;
+	const running = makeCards([...now.containers || [], ...cluster.rows], time), socketsBefore = sockets, endpointsBefore = endpoints;
+	const [departed, returned] = trackDepartures(running, (now.unseen || []).some(text => /does not answer|described only/.test(text)));
+	takeEvents(now.events || []);
+	crashes = listCrashes(now.crashes || [], running, departed);
+	setCards([...running, ...departed, ...makeCrashCards([...running, ...departed]), ...cards.filter(c => c.id === 'host')]);
 	/* A leftover may have the address of a running container. */
-	const byIp = new Map([...own.filter(c => c.gone), ...own.filter(c => !c.gone)].flatMap(c => c.ips.map(ip => [ip, c])));
+	cardsByIp = new Map([...running.filter(c => c.gone), ...running.filter(c => !c.gone)].flatMap(c => c.ips.map(ip => [ip, c])));
+	endpoints = new Map([...cardsByIp].map(([ip, card]) => [ip, { card, since: card.since, run: card.run, listens: card.listens }]));
 	const isSkipped = key => {
-		const reader = key.split(' ').map(ip => byIp.get(ip)).find(c => c && !c.node && !c.service);
+		const reader = key.split(' ').map(ip => cardsByIp.get(ip)).find(c => c && !c.node && !c.service);
 		return read.length > 0 && !!reader && !read.includes(reader.network);
 	};
-	sockets = new Map([...[...before].filter(([key]) => isSkipped(key)), ...Object.entries(now.links || {})]);
-	crashes = now.crashes || [];
+	const rateOf = (key, bytes) => socketsBefore.has(key) ? Math.max(0, bytes - socketsBefore.get(key)[2]) / Math.max(1, (time - socketsBefore.get(key)[4]) / 1000) : 0;
+	sockets = new Map([...[...socketsBefore].filter(([key]) => isSkipped(key)),
+		...Object.entries(now.links || {}).map(([key, [open, unanswered, bytes, ended, endedMs = 0]]) => (
+			[key, [open, unanswered, bytes, ended, open ? time : time - endedMs, rateOf(key, bytes)]]))]);
 	isRoot = !!now.isRoot;
-	dropOutdatedFailures(byIp);
-	trackFailures(now, before, isSkipped);
-
-	const keys = unique([...sockets.keys(), ...failures.keys()]);
-	const hostAddresses = new Set(now.addresses);
-	const hosts = makeCards(hostRows(keys, byIp, hostAddresses));
-	const findCard = (ip, peer) => byIp.get(ip) || hostAddresses.has(ip) && hosts.find(h => h.network === byIp.get(peer)?.network) || outside;
-	cards = [...own, ...hosts];
-	cardsById = groupBy(cards, c => c.id);
-	links = [...makeLinks(keys, findCard, before, seconds), ...makeTaskLinks()];
-	outsideAddresses = unique(links.flatMap(l => [...l.peers])).sort(naturalOrder);
+	hostAddresses = new Set(now.addresses);
 	hostName = nodes.find(n => n.Self)?.Name || now.host || '';
+	dropOutdatedFailures(endpointsBefore, returned);
+	trackFailures(now, socketsBefore, isSkipped);
+	updateLinks();
 }

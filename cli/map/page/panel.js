@@ -3,7 +3,8 @@
 const MAX_PORTS = 12;
 
 let chosen = null; /* the selected card */
-let tested = null; /* or the selected pair: { from, to, port } */
+let tested = null; /* or the selected pair: { from, to, port, state, again() } */
+let shownProblem = '', isPanelPressed = false;
 
 /* Shows @inside in the panel, or without it the instructions. */
 function showPanel(...inside) {
@@ -16,7 +17,7 @@ function showPanel(...inside) {
 }
 
 function setSelection(card, pair) {
-	[chosen, tested] = [card, pair];
+	[chosen, tested, shownProblem] = [card, pair && { ...pair, state: describePair(pair) }, ''];
 	point(null);
 	saveView();
 }
@@ -25,6 +26,11 @@ function setSelection(card, pair) {
 function showDetails(title, ...inside) {
 	setSelection(null, null);
 	showPanel(el('h2', '', title), inside);
+}
+
+function showProblem(title, text, cause, fix) {
+	showDetails(title, el('p', '', unbroken(text)), drawCause(cause), drawFix(fix));
+	shownProblem = text;
 }
 
 const showLists = net => showDetails(net.Name, listsOf(net).map(([option, entries]) => [el('h3', '', option), el('ul', '', entries.map(entry => el('li', '', entry)))]));
@@ -42,6 +48,9 @@ function drawCommand(command) {
 const drawCause = cause => cause && [el('h3', '', 'Cause'), el('p', '', unbroken(sentence(cause)))];
 const drawFix = (fix, heading = `Suggested ${labelOfFix(fix).toLowerCase()}`) => fix && [el('h3', '', heading), isCommand(fix) ? drawCommand(fix) : el('p', '', unbroken(fix))];
 
+/* Returns why's sentences on whom a fix lets in, and on when it ends. */
+const drawEffects = ({ opens, lasts }) => [opens, lasts].map(text => text && el('p', 'faint', unbroken(text)));
+
 /* ---- one container ---- */
 
 function describeLink(l) {
@@ -57,32 +66,33 @@ const nameOfServer = l => l.task || l.to === outside && l.peers.size > 1 ? nameO
 function drawFacts(c) {
 	const own = cardsOf(c), ports = knownPorts(c);
 	const facts = [
+		['State', c.leftAt && sentence(describeDeparture(c).cause)],
 		['Host', c.node && c.node + (c.silent ? ', which does not answer' : '')],
 		['Project', c.project],
 		['Also named', unique(own.flatMap(aliases)).join(', ')],
 		['ID', /^[0-9a-f]{12}/.test(c.engineId) && c.engineId.slice(0, 12)],
-		...own.map(o => [o.network, o.ips.join(' ') || 'no address']),
+		...own.filter(o => o.network !== NO_NETWORK).map(o => [o.network, (o.leftAt ? 'had ' : '') + (o.ips.join(' ') || 'no address')]),
 		['Publishes', own.flatMap(o => o.ports).map(p => `${p.text} → ${p.to}`).join(', ')],
 		[own.some(o => o.listens) ? 'Listens on' : 'Known ports', ports.slice(0, MAX_PORTS).join(', ') + (ports.length > MAX_PORTS ? ', …' : '')],
 	].filter(([, value]) => value);
 	return facts.length && el('dl', '', facts.map(([name, value]) => [el('dt', '', name), el('dd', '', value)]));
 }
 
-function showContainer() {
+function drawContainer() {
 	const drawPeer = (l, name) => button(isBroken(l) ? 'no' : '', () => l.task ? select(l.to.id === chosen.id ? l.from : l.to) : testLink(l),
 		el('span', '', name), el('span', 'faint', describeLink(l)));
 	const drawPeers = (heading, own, nameOf) => own.length && [
-		el('h3', '', heading), el('ul', '', own.sort((a, b) => !a.failure - !b.failure).map(l => el('li', '', drawPeer(l, nameOf(l)))))];
-	showPanel(el('h2', '', chosen === outside ? 'Machines outside' : chosen.name), drawFacts(chosen),
+		el('h3', '', heading), el('ul', '', own.sort((a, b) => !a.failure - !b.failure || linkOrder(a, b)).map(l => el('li', '', drawPeer(l, nameOf(l)))))];
+	return [el('h2', '', chosen === outside ? 'Machines outside' : chosen.name), drawFacts(chosen), chosen.leftAt && drawFix(describeDeparture(chosen).fix || ''),
 		drawPeers(chosen.service ? 'Tasks' : 'Connects to', links.filter(l => l.from.id === chosen.id), nameOfServer),
 		drawPeers('Clients', links.filter(l => l.to.id === chosen.id), l => nameOfEnd(l, l.from) + (l.task ? ' (service)' : ` → ${l.port}`)),
-		!chosen.service && el('p', 'faint', unbroken(`Choose another container to test whether ${chosen === outside ? 'a machine outside' : chosen.name} reaches it.`)));
+		!chosen.service && !chosen.leftAt && el('p', 'faint', unbroken(`Choose another container to test whether ${chosen === outside ? 'a machine outside' : chosen.name} reaches it.`))];
 }
 
 /* Shows card @c, or with null clears the selection. */
 function select(c) {
 	setSelection(c, null);
-	if (c) showContainer();
+	if (c) showPanel(drawContainer());
 	else showPanel();
 }
 
@@ -92,11 +102,32 @@ function choose(c) {
 	else select(c && !chosen ? c : null);
 }
 
-/* Updates the selected container's panel after a refresh, unless the user is working in it. */
+/* Returns the card that stands for @c now: that of the same container, or of the one that has replaced it. */
+const findCurrent = c => c === outside || cards.includes(c) ? c : cardsOf(c)[0] || cards.find(o => o.name === c.name && o.node === c.node) || c;
+
+/* Returns a text that changes when a test of the pair may have another result. */
+function describePair({ from, to, port, server }) {
+	const [client, target] = [from, to].map(findCurrent), failing = links.find(l => l.failure && l.from.id === client.id && l.to.id === target.id && l.port === port && (!server || l.server === server));
+	return JSON.stringify([!!failing, failing?.failure.list?.fix, [client, target].map(c => [c.run, c.silent, c.leftAt && describeDeparture(c).tag]), knownPorts(target).includes(port)]);
+}
+
+/* Redraws the selected container's panel, and keeps the keyboard's focus.  While text is selected there, it says that it waits. */
+function updateContainerPanel() {
+	const panel = $('panel'), inside = drawContainer(), listButtons = () => [...panel.querySelectorAll('button')];
+	const focus = listButtons().indexOf(document.activeElement), isSelecting = !getSelection().isCollapsed && panel.contains(getSelection().anchorNode);
+	panel.classList.toggle('paused', isSelecting);
+	if (isSelecting || panel.textContent.slice(1) === el('div', '', inside).textContent) return;
+	showPanel(inside);
+	listButtons()[focus]?.focus({ preventScroll: true });
+}
+
+/* Updates the panel after a refresh, but not between the two halves of a click. */
 function refreshPanel() {
-	if (!chosen) return;
-	if (chosen !== outside && !cards.includes(chosen)) select(cardsOf(chosen)[0] || null);
-	else if (!$('panel').matches(':hover, :focus-within') && !$('panel').contains(getSelection().anchorNode)) showContainer();
+	if (isPanelPressed) return;
+	if (shownProblem && !problems.some(p => p.text === shownProblem)) showDetails('Earlier', el('p', 'faint', unbroken(shownProblem)), el('p', '', 'That is no longer so.'));
+	else if (tested && tested.state !== describePair(tested) && !$('panel').querySelector('input')?.value) tested.again();
+	else if (chosen && chosen !== outside && !cards.includes(chosen)) select(cards.includes(findCurrent(chosen)) ? findCurrent(chosen) : null);
+	else if (chosen) updateContainerPanel();
 }
 
 /* ---- a pair ---- */
@@ -125,6 +156,7 @@ const findSharedCard = (from, to) => cardsOf(to).find(c => cardsOf(from).some(o 
 /* Returns why this host cannot test a pair, or ''. */
 function findObstacle(from, to, port) {
 	if (to === outside) return 'To test a published port, select Outside first, and then the container.';
+	if (from.leftAt || to.leftAt) return sentence(describeDeparture(from.leftAt ? from : to).cause);
 	if (from.service) return 'A service cannot be the client. Select a container first, and then the service.';
 	if (from.node) return `${from.name} runs on ${from.node}: open the map there, or test the other direction.`;
 	if (from.engine && from.isClosed && !isRoot) return `This user may not enter the namespace of ${from.name}: run heddle map as root.`;
@@ -136,13 +168,19 @@ const drawPairTitle = (client, server) => el('h2', '', el('span', '', client), '
 
 function drawAnswer(answer) {
 	const [colour, verdict] = { connects: ['yes', 'It connects.'], fault: ['no', 'It does not connect.'] }[answer.result] || ['', 'No cause was found.'];
-	return [el('p', 'verdict ' + colour, answer.verdict || verdict), drawCause(answer.cause), drawFix(answer.fix)];
+	return [el('p', 'verdict ' + colour, answer.verdict || verdict), drawCause(answer.cause), drawFix(answer.fix), drawEffects(answer)];
 }
 
 /* Returns { name, target } with which @from can ask for @port of @to by name, or nothing if they share no network or @to has no name. */
 function findNamedTarget(from, to, port) {
 	const shared = findSharedCard(from, to), name = shared && from.id !== 'host' && (shared.service ? [shared.name] : dnsNames(shared)).find(isPlainName);
 	return name && { name, target: withPort(name, port) };
+}
+
+/* Returns the address and port that the client of a failing link has asked for, and the target by name if that is the server itself. */
+function findDialled(l) {
+	const [, server = l.server, port = l.port] = l.failure.dialled?.replace('/tcp', '').split(' ') || [];
+	return [server, port, server === l.server && port === l.port && findNamedTarget(l.from, l.to, port)];
 }
 
 /* The fixes of these causes advise another port, and have the target's name only if the query has it. */
@@ -161,7 +199,7 @@ async function askWhy(from, address, port, byName) {
 /* Runs `heddle why` from card @from to @address and @port, and shows the answer.  If the address works, it also tries @byName, unless that is null. */
 async function probe(title, from, address, port, byName, controls) {
 	const show = (...inside) => title.isConnected && showPanel(title, inside, controls);
-	const showAnswer = (answer, asked) => show(drawAnswer(answer), el('h3', '', 'The same in a terminal'), drawCommand(`heddle why ${shellWord(whyName(from))} ${shellWord(asked)}`));
+	const showAnswer = (answer, asked) => show(drawAnswer(answer), el('p', 'faint', `Tested at ${new Date().toLocaleTimeString()}.`), el('h3', '', 'The same in a terminal'), drawCommand(`heddle why ${shellWord(whyName(from))} ${shellWord(asked)}`));
 	showPanel(title, el('p', 'faint', 'Sending a probe …'));
 	try {
 		const answer = await askWhy(from, address, port, byName);
@@ -178,14 +216,17 @@ async function probe(title, from, address, port, byName, controls) {
 function testPair(from, to, port = defaultPort(from, to)) {
 	const obstacle = findObstacle(from, to, port);
 	const title = drawPairTitle(from.name, to.name + (port && !obstacle ? ' :' + port : '')), reverse = button('action', () => testPair(to, from), 'Test the other direction');
-	setSelection(null, { from, to, port });
-	if (obstacle) return showPanel(title, el('p', '', obstacle), from.node && !to.node && to !== outside && reverse);
+	setSelection(null, { from, to, port, again: () => testPair(findCurrent(from), findCurrent(to), port) });
+	if (obstacle) return showPanel(title, el('p', '', obstacle), to.leftAt && drawFix(describeDeparture(to).fix || ''), from.node && !to.node && to !== outside && reverse);
 	if (to.silent) return showPanel(title, el('p', 'no', `${to.name} is unreachable: its host, ${to.node}, does not answer.`));
 	const controls = [drawPortChoice(from, to, port), from !== outside && !to.node && !to.service && reverse];
 	if (!port) return showPanel(title, el('p', '', to.listens ? `No program of ${to.name} listens, so there is nothing to reach.`
 		: `Which port? This host cannot see the ports that ${to.name} listens on${to.node ? `, as it runs on ${to.node}` : ''}.`), controls);
 	const failing = links.find(l => l.failure && l.from.id === from.id && l.to.id === to.id && l.port === port);
-	probe(title, from, from === outside ? '' : failing?.server || (findSharedCard(from, to) || to).ips[0], port, findNamedTarget(from, to, port), controls);
+	const moved = failing && explainByDeparture(failing);
+	if (moved) return showPanel(title, drawAnswer({ result: 'fault', ...moved }), controls);
+	if (failing && from !== outside) return probe(title, from, ...findDialled(failing), controls);
+	probe(title, from, from === outside ? '' : (findSharedCard(from, to) || to).ips[0], port, findNamedTarget(from, to, port), controls);
 }
 
 /* Tests a connection that was seen.  A refusal by an allow-list comes with its cause, and needs no probe. */
@@ -193,7 +234,11 @@ function testLink(l) {
 	const title = drawPairTitle(nameOfEnd(l, l.from), l.to === outside ? withPort(l.server, l.port) : nameOfServer(l));
 	const published = l.from === outside && cardsOf(l.to).flatMap(c => c.ports).find(p => p.to.replace('/tcp', '') === l.port);
 	if (!l.failure?.list && (l.to !== outside || l.from.node)) return testPair(l.from, l.to, l.from === outside ? published ? hostPort(published) : undefined : l.port);
-	setSelection(null, { from: l.from, to: l.to, port: l.port });
-	if (l.failure?.list) showPanel(title, el('p', 'verdict', 'An allow-list blocks it.'), drawCause(l.failure.list.cause), drawFix(l.failure.list.fix, 'To allow it'));
+	const again = () => testLink(links.find(o => o.key === l.key) || { ...l, from: findCurrent(l.from), to: findCurrent(l.to), failure: null });
+	setSelection(null, { from: l.from, to: l.to, port: l.port, server: l.server, again });
+	if (l.failure?.list) showPanel(title, el('p', 'verdict', 'An allow-list blocks it.'), drawCause(l.failure.list.cause), drawFix(l.failure.list.fix, 'To allow it'), drawEffects(l.failure.list));
+	else if (l.from.leftAt) showPanel(title, el('p', '', sentence(describeDeparture(l.from).cause)));
+	/* The container has chosen the name, and a probe would send it to a name server. */
+	else if (!l.port) showPanel(title, el('p', '', 'The map no longer sees this lookup refused.'));
 	else probe(title, l.from, l.server, l.port, null, []);
 }

@@ -5,12 +5,14 @@
  * An entry is { level, text, cause, fix, cards, peers, show }.  `cards` are at fault and turn red, `peers` are affected, and show()
  * opens the panel.  The levels error and warning are problems; note, unseen and blocked (by an allow-list) are not.
  */
-const MAX_DIAGNOSES = 10, DIAGNOSIS_MS = 30000; /* `heddle why` runs unasked for so many failing links, and again after this time */
+const MAX_DIAGNOSES = 10, DIAGNOSIS_MS = 120000; /* `heddle why` runs unasked for so many failing links, and again after this time */
 const MAX_RUNNING_DIAGNOSES = 2; /* a browser opens six connections to a server, and the refresh needs one */
 const LEVELS = ['error', 'warning', 'unseen', 'note', 'blocked'];
 
 const diagnoses = new Map(); /* by a link's key: { at, cause, fix } */
 let problems = [], brokenCards = new Set(), runningDiagnoses = 0;
+
+const linkOrder = (a, b) => naturalOrder(a.from.name, b.from.name) || naturalOrder(a.to.name, b.to.name) || naturalOrder(a.key, b.key);
 
 /* Returns the cause and fix of a failing link as far as they are known, and asks for them when that is due. */
 function diagnose(l) {
@@ -18,7 +20,7 @@ function diagnose(l) {
 	if (isDue && l.from !== outside && !l.from.node && !staleReason && runningDiagnoses < MAX_RUNNING_DIAGNOSES) {
 		diagnoses.set(l.key, { ...known, at: Date.now() });
 		runningDiagnoses++;
-		askWhy(l.from, l.server, l.port, findNamedTarget(l.from, l.to, l.port)).finally(() => runningDiagnoses--).then(answer => {
+		askWhy(l.from, ...findDialled(l)).finally(() => runningDiagnoses--).then(answer => {
 			/* A free address refuses nothing: its container has exited before a refresh saw it. */
 			if (l.failure.isRefused && answer.causeId === 'ADDRESS_FREE') l.failure.until = 0;
 			else diagnoses.set(l.key, { ...answer, at: Date.now() });
@@ -29,18 +31,18 @@ function diagnose(l) {
 }
 
 function findFailingLinks() {
-	const failing = links.filter(l => isBroken(l) && !l.to.silent);
+	const failing = links.filter(l => isBroken(l) && !l.to.silent).sort(linkOrder);
 	for (const key of diagnoses.keys())
 		if (!failing.some(l => l.key === key)) diagnoses.delete(key);
 	return failing.map(l => {
-		const { cause, fix } = diagnose(l), client = nameOfEnd(l, l.from), server = nameOfServer(l);
+		const { cause, fix } = explainByDeparture(l) || diagnose(l), client = nameOfEnd(l, l.from), server = nameOfServer(l);
 		const text = l.failure.isRefused ? `The connection from ${client} to ${server} is refused.` : `${client} gets no answer from ${server}.`;
 		return { text, cause, fix, peers: [l.from, l.to], show: () => testLink(l) };
 	});
 }
 
 /* A list does what it was set up for, so only the panel says how to allow the connection. */
-const findBlockedLinks = () => links.filter(l => l.failure?.list).map(l => ({
+const findBlockedLinks = () => links.filter(l => l.failure?.list).sort(linkOrder).map(l => ({
 	level: 'blocked', text: `${nameOfEnd(l, l.from)} to ${nameOfServer(l)}`, cause: l.failure.list.cause, peers: [l.from, l.to], show: () => testLink(l),
 }));
 
@@ -60,15 +62,9 @@ const findBrokenCards = () => cards.flatMap(c => [
 	c.service ? findMissingTasks(c) : [],
 ].flat());
 
-function describeCrash(crash) {
-	if (crash.Status === 'running') return `has restarted ${crash.Restarts} times, last within a minute`;
-	if (crash.StartError) return 'has failed to start';
-	return `has exited with status ${crash.ExitStatus}${crash.Status === 'restarting' ? ', and keeps restarting' : ''}`;
-}
-
 /* A container in a restart loop counts as recovered while it runs and listens on a port. */
-const findCrashes = () => crashes.map(crash => {
-	const own = cardsById.get(crash.ID) || [], fix = !crash.StartError && `${crash.Engine} logs ${shellWord(crash.Name)}`;
+const findCrashes = () => [...crashes].sort((a, b) => naturalOrder(a.Name, b.Name)).map(crash => {
+	const own = cardsById.get(crash.ID) || [], fix = logsCommand(crash);
 	if (crash.Status === 'running' && own.some(c => Object.keys(c.listens || {}).length))
 		return { level: 'note', text: `${crash.Name} is up again after ${crash.Restarts} restarts.`, fix };
 	return { text: `${crash.Name} ${describeCrash(crash)}.`, cause: crash.StartError || crash.OutOfMemory && 'it ran out of memory', fix, cards: own };
@@ -128,7 +124,7 @@ function drawProblem(p, index) {
 		const { show, cards, peers, text, cause, fix } = listEntries(p.level === 'blocked')[index];
 		[...cards, ...peers].find(c => c.el && c !== outside)?.el.scrollIntoView({ block: 'nearest' });
 		if (show) show();
-		else showDetails(isProblem(p) ? 'Problem' : 'Note', el('p', '', unbroken(text)), drawCause(cause), drawFix(fix));
+		else showProblem(isProblem(p) ? 'Problem' : 'Note', text, cause, fix);
 	};
 	return el('li', p.level, p.level === 'unseen' ? el('p', '', inside) : button('', show, inside));
 }

@@ -3,20 +3,26 @@
 const REFRESH_MS = 2000, CLUSTER_MS = 10000, NETWORKS_MS = 30000, DOCTOR_MS = 60000;
 const OVERDUE_MS = 10000; /* if a refresh takes longer, the page counts as stale */
 const NETWORKS_WAIT_MS = 3000; /* then a refresh goes on without the networks, for which an engine may take long */
+const SILENCE_MS = 3000; /* without a line of /refused from another tab for so long, this one reads it */
 const MAX_PAUSES = 5; /* a slow step lengthens its pause at most so many times */
+const REFRESH_SHARE = 30, DOCTOR_SHARE = 100; /* pauses are so many times as long as the work, which keeps the server under 5 % of a CPU */
+const SCAN_SHARE = .015, MAX_SCAN_CREDIT_MS = 300; /* of a CPU, for reading the sockets */
 const MAX_READ_CARDS = 200, MAX_READ_NETWORKS = 32; /* per refresh; the server takes no more names */
 
 const awaited = new Set(['/now', '/networks', '/nodes', '/doctor']); /* sources whose data is still awaited */
 const unseen = new Map(); /* by source: sentences on what the map cannot see */
 const readAt = new Map(); /* by network: when its sockets were last read */
 let cluster = { nodes: [], hasTunnel: false, rows: [] }; /* the next refresh draws all of it at once */
-let staleReason = '', refreshedAt = 0, networksAt = 0, networksFor = '', isLoadingNetworks = false, isKeyRejected = false;
+let scanCreditMs = MAX_SCAN_CREDIT_MS, scanMsPerCard = 0, refusalsAt = Date.now();
+let staleReason = '', refreshedAt = 0, networksAt = 0, networksFor = '', isLoadingNetworks = false, isKeyRejected = false, hurryRefresh = () => {};
+
+const fetchRoute = (path, signal) => fetch(path, { signal, headers: { 'X-Heddle-Key': location.hash.slice(1) } });
 
 /* Returns the JSON of a route.  An error has the command's message, or isUnreachable if the server did not respond. */
 async function request(path, ...words) {
 	let response, text;
 	try {
-		response = await fetch(path + (words.length ? '?' + words.map(encodeURIComponent).join('&') : ''), { headers: { 'X-Heddle-Key': location.hash.slice(1) } });
+		response = await fetchRoute(path + (words.length ? '?' + words.map(encodeURIComponent).join('&') : ''));
 		text = await response.text();
 	} catch {
 		throw Object.assign(Error('heddle map has stopped, or the connection to it is lost. If you restart it, open the new address that it prints.'), { isUnreachable: true });
@@ -54,16 +60,17 @@ const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
 
 /*
  * Runs @step for ever while the page is visible, with a pause of at least @pause ms, and of @share times as long as it takes.
- * The shorter of the last two runs counts, as one stalled connection says nothing about the server's load.
+ * The shorter of the last two runs counts, as one stalled connection says nothing about the server's load.  A promise of @hurry() ends
+ * the part of the pause that is beyond @pause.
  */
-async function repeat(step, pause, share) {
+async function repeat(step, pause, share, hurry = () => new Promise(() => {})) {
 	let previous = 0;
 	while (!isKeyRejected) {
 		while (document.hidden) await new Promise(resolve => document.addEventListener('visibilitychange', resolve, { once: true }));
-		const began = performance.now();
+		const began = performance.now(), hurried = hurry();
 		await step();
 		const took = performance.now() - began;
-		await sleep(Math.min(MAX_PAUSES * pause, Math.max(pause, share * Math.min(took, previous))));
+		await Promise.all([sleep(pause), Promise.race([hurried, sleep(Math.min(MAX_PAUSES * pause, share * Math.min(took, previous)))])]);
 		previous = took;
 	}
 }
@@ -82,15 +89,28 @@ async function loadSource(source, what, load) {
 
 /* ---- this host ---- */
 
-/* Returns the networks to read now, or [] for all.  Of many containers, those in the window, and the others in rotation. */
+/*
+ * Returns the networks to read now, or [] for all.  For each container the kernel walks the sockets of the whole machine, so a busy host's
+ * networks are read in rotation, first those in the window, as far as the CPU time that has been saved up allows.
+ */
 function chooseNetworksToRead() {
-	const own = cards.filter(c => isContainer(c) && !c.node), rooms = groupBy(own, c => c.network);
-	let left = MAX_READ_CARDS;
-	if (own.length <= MAX_READ_CARDS) return [];
+	const own = cards.filter(c => isContainer(c) && !c.node && !c.leftAt), rooms = groupBy(own, c => c.network);
+	let left = Math.min(MAX_READ_CARDS, scanCreditMs / scanMsPerCard);
+	if (scanCreditMs <= 0) return [NO_NETWORK];
+	if (own.length <= left) return [];
 	const byAge = [...rooms.keys()].sort((a, b) => (readAt.get(a) || 0) - (readAt.get(b) || 0));
-	/* The oldest is always read, also if the window shows more than the limit. */
+	/* The oldest is always read, also if it exceeds the limit. */
 	return unique([byAge[0], ...byAge.filter(name => visibleNetworks.has(name)), ...byAge])
-		.filter((name, i) => (left -= rooms.get(name).length) >= 0 || !i || visibleNetworks.has(name)).slice(0, MAX_READ_NETWORKS);
+		.filter((name, i) => (left -= rooms.get(name).length) >= 0 || !i).slice(0, MAX_READ_NETWORKS);
+}
+
+/* Accounts for the CPU time of a response of /now, which has arrived @elapsed ms after the last. */
+function payForScan({ scanMs = 0, containers = [] }, elapsed) {
+	const count = containers.filter(row => row.Listens).length;
+	if (!count) scanMs = 0;
+	else scanMsPerCard = scanMs / count;
+	/* The first response has all networks, however busy the host is. */
+	scanCreditMs = Math.min(MAX_SCAN_CREDIT_MS, scanCreditMs + elapsed * SCAN_SHARE) - (refreshedAt ? scanMs : 0);
 }
 
 /* Reloads the networks if the containers have changed, and otherwise now and then, for their allow-lists. */
@@ -108,8 +128,10 @@ async function refresh() {
 		const now = await request('/now', ...read), time = Date.now();
 		for (const name of read) readAt.set(name, time);
 		await Promise.race([loadNetworks(now.containers || []), sleep(NETWORKS_WAIT_MS)]);
-		takeSnapshot(now, cluster, read, Math.max(1, time - refreshedAt) / 1000);
+		takeSnapshot(now, cluster, read, time);
+		payForScan(now, time - refreshedAt);
 		unseen.set('/now', now.unseen || []);
+		unseen.set('/refused', time - refusalsAt > OVERDUE_MS ? 'Refused connections are not shown, as their reports do not arrive. A proxy may be buffering them.' : []);
 		awaited.delete('/now');
 		refreshedAt = time;
 		draw();
@@ -120,8 +142,47 @@ async function refresh() {
 	clearTimeout(overdue);
 }
 
-/* Waits for a refused connection, which is over before a refresh can see it.  The refresh reports a server that is gone. */
-const waitForRefusals = () => request('/refused').then(takeRefusals, () => {});
+/* Shows a line of /refused.  A first refusal of an unknown client with a private address may be that of a new container. */
+function showRefusals(line) {
+	const clientOf = key => key.split(' ')[0], known = new Set([...failures.keys()].map(clientOf));
+	const isNewClient = ip => !known.has(ip) && !cardsByIp.has(ip) && !hostAddresses.has(ip) && /^(10\.|172\.|192\.168\.|f[cd])/.test(ip);
+	refusalsAt = Date.now();
+	if (Object.keys(line.refused || {}).map(clientOf).some(isNewClient)) hurryRefresh();
+	if (!takeRefusals(line) || !refreshedAt) return;
+	updateLinks();
+	if (!document.hidden) draw();
+}
+
+/* Passes each line of /refused to @take, until that response ends or @signal aborts it. */
+async function readRefusals(signal, take) {
+	const response = await fetchRoute('/refused', signal), reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+	for (let rest = '', part; response.ok && !(part = await reader.read()).done;) {
+		const lines = (rest + part.value).split('\n');
+		rest = lines.pop();
+		for (const line of lines.filter(text => text.startsWith('{'))) take(JSON.parse(line));
+	}
+}
+
+/*
+ * The server captures while this reads, also in a hidden tab.  One tab reads for all, as a browser opens only six connections to a
+ * server.  If it is closed or suspended, the others begin, and all but the oldest stop again.  The refresh reports a server that is gone.
+ */
+async function watchRefusals() {
+	const channel = new BroadcastChannel('refusals ' + location.hash), openedAt = performance.timeOrigin + Math.random();
+	let reading, heardAt = 0;
+	channel.onmessage = ({ data }) => {
+		if (data.openedAt < openedAt) reading.abort();
+		heardAt = Date.now();
+		showRefusals(data.line);
+	};
+	addEventListener('pagehide', () => reading.abort());
+	while (!isKeyRejected) {
+		reading = new AbortController();
+		if (Date.now() - heardAt > SILENCE_MS)
+			await readRefusals(reading.signal, line => { channel.postMessage({ openedAt, line }); showRefusals(line); }).catch(console.debug);
+		await sleep(LAG_MS);
+	}
+}
 
 async function runDoctor() {
 	await loadSource('/doctor', 'run heddle doctor', async () => { findings = (await request('/doctor')).filter(f => f.finding); });
@@ -166,6 +227,8 @@ async function refreshCluster() {
 outside.el.onclick = () => choose(outside);
 $('find').oninput = $('only').onchange = changeFilter;
 addEventListener('keydown', handleKey);
+$('panel').onpointerdown = () => { isPanelPressed = true; };
+onpointerup = onpointercancel = () => { isPanelPressed = false; };
 addEventListener('resize', () => refreshedAt && draw());
 addEventListener('hashchange', () => location.reload());
 /* A hidden page is not refreshed. */
@@ -178,12 +241,12 @@ loadView();
 showPanel();
 drawProblems();
 
+watchRefusals();
 let hasStarted = false;
 repeat(async () => {
 	await refresh();
 	if (hasStarted || !refreshedAt) return;
 	hasStarted = true;
 	repeat(refreshCluster, CLUSTER_MS, 0);
-	repeat(waitForRefusals, REFRESH_MS, 0);
-	repeat(runDoctor, DOCTOR_MS, 30);
-}, REFRESH_MS, 10);
+	repeat(runDoctor, DOCTOR_MS, DOCTOR_SHARE);
+}, REFRESH_MS, REFRESH_SHARE, () => new Promise(resolve => { hurryRefresh = resolve; }));

@@ -17,7 +17,7 @@ function makeFilter() {
 
 function describeEmptyMap() {
 	if (!cards.length) return awaited.has('/now') ? '' : 'No containers to show. They appear here when they start.';
-	if (!searchWords().length) return 'No container has a problem.';
+	if (!searchWords().length) return problems.some(isProblem) ? 'The listed problems involve no container.' : 'No container has a problem.';
 	return `No container ${$('only').checked ? 'with a problem ' : ''}matches “${$('find').value.trim()}”.`;
 }
 
@@ -26,13 +26,13 @@ function drawMatchCount() {
 	update($('matches'), searchWords().length && plural(count, 'match', 'matches'));
 }
 
-/* Chooses the first match, or one with exactly that name, as a click would. */
-function chooseFirstMatch() {
+/* Selects the first match, or one with exactly that name. */
+function selectFirstMatch() {
 	const shown = cards.filter(c => c.el), first = document.querySelector('.card');
 	const match = shown.find(c => c.name.toLowerCase() === searchWords().join(' ')) || shown.find(c => c.el === first);
 	if (!match || !searchWords().length) return;
 	match.el.scrollIntoView({ block: 'nearest' });
-	if (match.id !== chosen?.id) choose(match);
+	select(match);
 }
 
 /* ---- the URL ---- */
@@ -84,7 +84,7 @@ function handleKey(e) {
 		$('find').select();
 		$('find').focus();
 	} else if (e.key === 'Enter' && e.target === $('find')) {
-		chooseFirstMatch();
+		selectFirstMatch();
 	} else if (e.key === 'Escape') {
 		$('find').value = '';
 		pendingSelection = null;

@@ -158,17 +158,17 @@ TIME refused web lookup internet' ]] || fail "$out"
 	background host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" map >"$BATS_TEST_TMPDIR/url" 2>&1
 	wait_for grep -q 'http://' "$BATS_TEST_TMPDIR/url"
 	url=$(grep -o 'http://[^ ]*' "$BATS_TEST_TMPDIR/url" | head -n 1)
-	wait_for map_shows_refusal "$url"
+	background host curl -sN -H "X-Heddle-Key: ${url##*#}" "${url%/#*}/refused" >"$BATS_TEST_TMPDIR/refused"
+	wait_for map_shows_refusal
 	map_get "$url" /networks | jq_true 'map(.AllowLists // empty) == [{ Mode: "enforce", Egress: "none" }]'
 	# shellcheck disable=SC2046 # the words of the fix
-	heddle_ok $(jq -r '.[].fix | ltrimstr("heddle ")' "$BATS_TEST_TMPDIR/refused")
+	heddle_ok $(jq -rs 'map(.refused[].fix // empty)[0] | ltrimstr("heddle ")' "$BATS_TEST_TMPDIR/refused")
 	can_connect web 203.0.113.1 80
 }
 map_get() { in_ns host curl -s -H "X-Heddle-Key: ${1##*#}" "${1%/#*}$2"; }
 map_shows_refusal() {
 	not can_connect web 203.0.113.1 80 &&
-		map_get "$1" /refused | tee "$BATS_TEST_TMPDIR/refused" |
-		jq_true 'map_values(.List) == { "10.81.0.2 203.0.113.1 80/tcp": "allow-egress" }'
+		jq_true -s 'map(.refused) | add | map_values(.List) == { "10.81.0.2 203.0.113.1 80/tcp": "allow-egress" }' <"$BATS_TEST_TMPDIR/refused"
 }
 
 @test "a network without a list has no log, and audit mode there prints the command that starts one" {

@@ -31,6 +31,7 @@ class Host:
         self.now = {"host": "nas", "containers": [], "links": {}, "handshakes": {}, "addresses": ["192.168.1.5"], "unseen": []}
         self.routes = {"/now": self.now, "/networks": [], "/refused": {}, "/doctor": [], "/why": {"result": "connects"}}
         self.once = []  # responses of /now that precede self.now
+        self.accepted = []
         self.is_down = False
         self.held = {}  # by path: an Event for which its requests wait
         self.requests = []
@@ -118,6 +119,8 @@ class Replay(http.server.BaseHTTPRequestHandler):
         if path == "/":
             with urllib.request.urlopen(URL + self.path[1:]) as page:
                 headers, body = page.headers.items(), page.read()
+        elif path == "/refused":  # one line of the stream, after which the page asks again
+            headers, body = [], json.dumps({"refused": host.routes[path], "accepted": host.accepted}).encode() + b"\n"
         else:
             data = host.once.pop(0) if path == "/now" and host.once else host.routes.get(self.path, host.routes.get(path))
             headers, body = [], b"heddle: netd does not answer\n" if data is None else json.dumps(data).encode()
@@ -252,23 +255,96 @@ def test_crashes(page):
     db["Listens"] = {}
     host.now["crashes"] = [
         {**crash, "ID": db["ID"], "Name": "shop-db-1", "Status": "running", "Restarts": 4},
-        {**crash, "Name": "loop", "Engine": "podman", "Status": "restarting", "ExitStatus": 2, "Restarts": 9},
-        {**crash, "Name": "greedy", "ExitStatus": 137, "OutOfMemory": True},
+        {**crash, "ID": "1", "Name": "loop", "Engine": "podman", "Status": "restarting", "ExitStatus": 2, "Restarts": 9},
+        {**crash, "ID": "2", "Name": "greedy", "ExitStatus": 137, "OutOfMemory": True},
         {**crash, "Name": "typo", "Status": "created", "ExitStatus": 127, "StartError": "no such file"}]
     page.open(host)
     page.wait("#summary", "4 problems")
     equal(page.texts("#news li"), [
-        "shop-db-1 has restarted 4 times, last within a minute. Check: docker logs shop-db-1",
-        "loop has exited with status 2, and keeps restarting. Check: podman logs loop",
         "greedy has exited with status 137. Cause: it ran out of memory. Check: docker logs greedy",
+        "loop has exited with status 2, and keeps restarting. Check: podman logs loop",
+        "shop-db-1 has restarted 4 times, last within a minute. Check: docker logs shop-db-1",
         "typo has failed to start. Cause: no such file."])
-    equal(page.texts(".card.bad b"), ["shop-db-1"])
+    equal(page.texts(".card.bad b"), ["shop-db-1", "greedy", "loop", "typo"])
+    page.click("//input[@id='only']")
+    page.type("gree")
+    equal(page.texts(".card"), ["greedy killed"])
+    page.type(ESCAPE)
+    page.click("//input[@id='only']")
     page.picture("crashes")
     del host.now["crashes"][1:]
     page.wait("#summary", "1 problem")
     db["Listens"] = {"5432/tcp": True}
     page.wait_for_refresh()
     equal(page.texts("#summary, #news li.note b, .card.bad"), ["No failing connection or crash seen.", "shop-db-1 is up again after 4 restarts."])
+
+
+def test_container_that_leaves(page):
+    host = shop()
+    rows = {row["Name"]: row for row in host.now["containers"]}
+    db, cache, worker = (rows[f"shop-{name}-1"] for name in ("db", "cache", "worker"))
+    to_db = host.key("shop-web-1", "shop-db-1", 5432)
+
+    def leave(row, *actions):
+        host.now["containers"].remove(row)
+        address = row["Addresses"][0].split("/")[0]
+        host.now["links"] = {key: [0, 0, 0, 9, 30000] if address in key.split() else value for key, value in host.now["links"].items()}
+        host.now["events"] += [{"Engine": "docker", "ID": row["ID"], "Name": row["Name"], "Action": action, "ExitStatus": 137 * (action == "die")}
+                               for action in actions]
+
+    host.now["events"] = []
+    host.now["links"][host.key("172.19.0.77", "shop-web-1", 80)] = [0, 0, 0, 1, 0]  # of a client that the page has never seen
+    page.open(host)
+    page.click_card("shop-web-1")
+    page.click("//section[@id='panel']//dl")  # the pointer stays there
+    leave(db, "die")
+    leave(cache, "kill", "die", "stop")
+    leave(worker, "kill", "die", "destroy")
+    host.now["containers"].append({**worker, "ID": "heir", "Name": "heir", "AgeMs": 0})
+    page.wait_for_refresh()
+    host.now["links"][to_db] = [1, 1, 0, 0]
+    page.wait("#summary", "2 problems")
+    equal(page.texts("#news li"), [
+        "shop-db-1 was killed by SIGKILL. Check: docker logs shop-db-1",
+        "shop-web-1 gets no answer from shop-db-1:5432. Cause: shop-db-1 was killed by SIGKILL. Check: docker logs shop-db-1"])
+    equal(sorted(page.texts(".card.gone")), ["shop-cache-1 stopped", "shop-db-1 killed", "shop-worker-1 removed"])
+    arrows = page.texts("#lines li")
+    assert "shop-worker-1 to shop-db-1, port 5432" in arrows and not [a for a in arrows if "heir" in a or "Outside to shop-web" in a], arrows
+    page.wait("#panel", "shop-db-1:5432 no answer")
+    page.picture("departed")
+
+    page.click("//ul[@id='news']/li[2]/button")
+    page.wait("#panel", "shop-db-1 was killed by SIGKILL.")
+    host.now["containers"].append({**db, "Addresses": ["172.19.0.50/16"]})
+    page.wait_for_refresh()
+    equal(page.texts("#summary"), ["No failing connection or crash seen."])
+    page.wait("#news li", "shop-db-1 has returned with the address 172.19.0.50, and shop-web-1 still uses the old one")
+    del host.now["links"][to_db]
+    page.wait("#panel", "It connects.")
+
+
+def test_long_names(page):
+    host, project = Host(), "acme-customer-platform-production"
+    for network, count in ("front", 6), ("back", 18), ("jobs", 36):
+        host.network(f"{project}_{network}")
+        for number in range(count):
+            host.container(f"{project}-{network}-{number}", [f"{project}_{network}"], Project=project)
+            if number % 3:
+                host.connect(f"{project}-{network}-{number - 1}", f"{project}-{network}-{number}")
+    host.container("a-long-name-that-belongs-to-no-project-at-all", [f"{project}_front"])
+    host.routes["/refused"] = {host.key(f"{project}-front-0", "192.168.1.5", 5432): {}}
+    host.routes["/why"] = {"result": "fault", "cause": "no program of this host listens on port 5432"}
+    page.open(host)
+    page.wait("#summary", "1 problem")
+    page.click_card(f"{project}-front-1")
+    for width in 420, 800, 1400:
+        page.resize(width)
+        wait_for(lambda: page.js("document.documentElement.scrollWidth <= innerWidth"), "the page to fit")
+        equal(page.js("[...document.querySelectorAll('.card b, .card em')].filter(e => e.scrollWidth > e.clientWidth).length"), 0)
+        equal(page.each("#panel li .faint", "e.getClientRects()[0].height < 25"), [True] * 2)
+        page.picture(f"long-{width}")
+    host.accepted, host.routes["/refused"] = list(host.routes["/refused"]), {}
+    page.wait("#summary", "No failing connection or crash seen.")
 
 
 def test_container_that_has_just_exited(page):
@@ -286,6 +362,53 @@ def test_container_that_has_just_exited(page):
     equal(page.texts("#news li"), [])
     host.now["containers"][0]["Listens"] = None
     page.wait("#news", "The connections of 1 container are not shown, as their namespaces cannot be entered.")
+
+
+def test_heir_that_is_seen_before_its_namespace(page):
+    host = shop()
+    rows = host.now["containers"]
+    db = next(row for row in rows if row["Name"] == "shop-db-1")
+    host.now["links"] = {host.key("shop-web-1", "shop-db-1", 5432): [0, 0, 0, 9, 30000]}
+    page.open(host)
+    rows.remove(db)
+    rows.append({**db, "ID": "endpoint", "Name": "", "HostInterface": "veth1"})
+    page.wait_for_refresh()
+    rows[-1].update(ID="container", Name="heir", AgeMs=100)
+    page.wait(".card", "heir")
+    equal([line for line in page.texts("#lines li") if "heir" in line], [])
+
+
+def test_port_scan(page):
+    host = shop()
+    scan = [host.key("shop-web-1", "shop-db-1", port) for port in range(1000, 1200)]
+    host.routes["/refused"] = dict.fromkeys(scan + [host.key("shop-worker-1", "shop-db-1", 81)], {})
+    page.open(host)
+    page.wait("#summary", "33 problems")
+    page.wait("#news", "from shop-worker-1 to shop-db-1:81")
+
+
+def test_tab_takes_over_from_a_suspended_one(page):
+    host = shop()
+    page.open(host)
+    wait_for(lambda: "/refused" in host.requests, "the first tab to read")
+    first, second = page.call("/window"), page.call("/window/new", {"type": "window"})["handle"]
+    page.call("/goog/cdp/execute", {"cmd": "Page.setWebLifecycleState", "params": {"state": "frozen"}})
+    page.call("/window", {"handle": second})
+    page.open(host)
+    host.routes["/refused"] = {host.key("shop-web-1", "shop-db-1", 81): {}}
+    page.wait("#summary", "1 problem")
+    page.call("/goog/cdp/execute", {"cmd": "Target.closeTarget", "params": {"targetId": first}})
+    page.resize(1400)
+
+
+def test_refusals_that_do_not_arrive(page):
+    host = shop()
+    host.held["/refused"] = threading.Event()
+    page.open(host)
+    page.js("refusalsAt -= OVERDUE_MS")
+    page.wait("#summary", "the map is incomplete")
+    host.held["/refused"].set()
+    page.wait("#summary", "No failing connection or crash seen.")
 
 
 def test_fix_has_no_name_that_fails(page):
@@ -402,6 +525,7 @@ def test_search_among_300(page):
     equal(page.texts("#matches"), ["7 matches"])
     equal(page.texts(".card b"), [f"t7-svc-{number}" for number in (2, *range(20, 26))])
     equal(page.each(".card", "e.getBoundingClientRect().top > 0 && e.getBoundingClientRect().bottom < innerHeight"), [True] * 7)
+    page.click_card("t7-svc-20")
     page.type(ENTER)
     equal(page.texts("#panel h2"), ["t7-svc-2"])
     page.picture("300-search")
@@ -417,6 +541,17 @@ def test_search_among_300(page):
     page.click("//input[@id='only']")
     equal(page.texts(".card b"), ["t8-svc-3", "t9-svc-4"])
     page.picture("300-problems")
+
+
+def test_costly_sockets_are_read_seldom(page):
+    host = shop()
+    host.now["scanMs"] = 60000
+    page.open(host)
+    wait_for(lambda: "/now?Not on a network" in host.requests, "a refresh that reads no sockets")
+    host.now["links"] = {}
+    host.container("newcomer", ["shop_back"])
+    page.wait(".card", "newcomer")
+    assert "shop-worker-1 to shop-db-1, port 5432" in page.texts("#lines li")
 
 
 def test_service_with_a_missing_task(page):

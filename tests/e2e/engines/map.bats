@@ -8,7 +8,7 @@
 #
 #	HEDDLE_SCREENSHOTS=DIRECTORY		keeps pictures at desktop and phone size
 #
-# covers: cli/map/* cli/map/page/* cli/map-server.c
+# covers: cli/map/* cli/map/page/* cli/map-server.c host/engines/recent-events.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 
@@ -112,7 +112,8 @@ fits_window() {
 	[[ $(page_text '.card b') == shop-db-1 ]]
 
 	choose shop-app-1 shop-db-1
-	wait_for page_shows '#panel' 'shop-db-1 :5432 It connects. The same in a terminal heddle why shop-app-1 '
+	wait_for page_shows '#panel' 'shop-db-1 :5432 It connects. Tested at '
+	page_shows '#panel' 'The same in a terminal heddle why shop-app-1 '
 	choose Outside shop-proxy-1
 	wait_for page_shows '#panel' 'It connects.'
 	[[ $(page_text '#panel form button') == '8080|8081|Try' ]]

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* map_connections_test - how heddle map parses published ports and rejected packets */
 #include "cli/map/connections.h"
+#include "cli/map/refusal-capture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -35,36 +36,41 @@ static void a_published_port_maps_to_a_container_port(void **state)
 			fail_msg("%s, %u of %s", cases[i].text, cases[i].port, cases[i].address);
 }
 
-static void a_rejection_yields_both_addresses_and_the_server_port(void **state)
+static void assert_reply(const uint8_t *packet, size_t len, const char *client, const char *server)
 {
-	const uint8_t v4[24] = { [0] = 0x45, [12] = 10, 1, 0, 3, 10, 1, 0, 2, [20] = 0x15, 0x38 };
-	const uint8_t v6[44] = {
-		[0] = 0x60, [8] = 0xfd, [23] = 3, [24] = 0xfd, [39] = 2, [40] = 0, 80
+	struct syn_reply is;
+	char text[IP_STRLEN];
+
+	assert_true(capture_parse_reply(packet, len, &is));
+	assert_string_equal(ip_str(&is.client, text), client);
+	assert_string_equal(ip_str(&is.server, text), server);
+	assert_int_equal(is.port, 80);
+	assert_int_equal(is.ack, 7);
+	assert_false(is.is_accepted);
+	for (size_t shorter = 0; shorter < len; shorter++)
+		assert_false(capture_parse_reply(packet, shorter, &is));
+}
+
+static void a_rejection_yields_both_addresses_and_the_server_port(void **)
+{
+	const uint8_t v4[34] = {
+		0x45, [9] = 6, [12] = 10, [15] = 3, 10, [19] = 2, 0, 80, [31] = 7
 	};
-	struct refused_connection is;
-	uint8_t options[26] = { 0 };
+	const uint8_t options[38] = { 0x46, [9] = 6,  [12] = 10, [15] = 3,
+				      10,   [19] = 2, [25] = 80, [35] = 7 };
+	const uint8_t v6[54] = {
+		0x60, [6] = 6, [8] = 0xfd, [23] = 3, 0xfd, [39] = 2, 0, 80, [51] = 7
+	};
+	uint8_t icmp[56] = { 0x45,	[9] = 1,  [20] = 3, 13,	      [28] = 0x45, [37] = 6,
+			     [40] = 10, [43] = 2, 10,	    [47] = 3, [51] = 80,   [55] = 6 };
+	struct syn_reply is;
 
-	(void)state;
-	assert_true(connections_parse_tcp_reset(v4, sizeof(v4), &is));
-	assert_string_equal(is.client, "10.1.0.2");
-	assert_string_equal(is.server, "10.1.0.3");
-	assert_int_equal(is.port, 5432);
-	assert_true(connections_parse_tcp_reset(v6, sizeof(v6), &is));
-	assert_string_equal(is.client, "fd00::2");
-	assert_string_equal(is.server, "fd00::3");
-	assert_int_equal(is.port, 80);
-
-	memcpy(options, v4, 20);
-	options[0] = 0x46;
-	options[25] = 80;
-	assert_true(connections_parse_tcp_reset(options, sizeof(options), &is));
-	assert_int_equal(is.port, 80);
-	assert_false(connections_parse_tcp_reset(options, 25, &is));
-	assert_false(connections_parse_tcp_reset(v4, 21, &is));
-	assert_false(connections_parse_tcp_reset(v6, 41, &is));
-	assert_false(connections_parse_tcp_reset(v4, 0, &is));
-	options[0] = 0x40;
-	assert_false(connections_parse_tcp_reset(options, sizeof(options), &is));
+	assert_reply(v4, sizeof(v4), "10.0.0.2", "10.0.0.3");
+	assert_reply(options, sizeof(options), "10.0.0.2", "10.0.0.3");
+	assert_reply(v6, sizeof(v6), "fd00::2", "fd00::3");
+	assert_reply(icmp, sizeof(icmp), "10.0.0.2", "10.0.0.3");
+	icmp[21] = 4; /* fragmentation needed */
+	assert_false(capture_parse_reply(icmp, sizeof(icmp), &is));
 }
 
 int main(void)

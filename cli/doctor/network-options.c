@@ -153,18 +153,6 @@ static void check_limits_on_lan_bridge(struct doctor *d, const struct network *n
 		doctor_report(d, CAUSE_INTERNAL_HAS_GAP, net->name, net->bridge_or_parent);
 }
 
-/* Upstream's bridge has another default for preserveDefaultVlan. */
-static void check_default_vlan(struct doctor *d, const struct network *net)
-{
-	const struct jnode bridge = jn_root(conflist_find_plugin(net->conflist, "bridge"));
-	struct jnode key;
-
-	if (net->conflist_path && !jn_get(&bridge, "preserveDefaultVlan", &key) &&
-	    ((jn_get(&bridge, "vlan", &key) && json_integer_value(key.json) > 1) ||
-	     (jn_get(&bridge, "vlanTrunk", &key) && jn_count(&key) > 0)))
-		doctor_report(d, CAUSE_DEFAULT_VLAN_KEPT, net->name, net->conflist_path);
-}
-
 static void check_misspelled_keys(struct doctor *d, const struct network *net)
 {
 	AUTO_JSON json_t *misspelled = json_object();
@@ -195,7 +183,6 @@ int doctor_check_network_options(struct doctor *d, struct err *)
 		check_options_of_earlier_release(d, &d->store.networks[i]);
 		check_icc_except(d, &d->store.networks[i]);
 		check_misspelled_keys(d, &d->store.networks[i]);
-		check_default_vlan(d, &d->store.networks[i]);
 		check_limits_on_lan_bridge(d, &d->store.networks[i]);
 		check_router_on_bridge(d, &d->store.networks[i]);
 	}

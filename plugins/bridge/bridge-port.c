@@ -108,8 +108,10 @@ int bridge_port_set_vlans(struct nl *host_nl, const struct bridge_port *p, int i
 }
 
 static int check_port_vlans(struct nl *host_nl, const struct bridge_port *p,
-			    const struct link *bridge, const struct link *port, struct err *e)
+			    const struct link *bridge, const struct link *port, bool is_strict,
+			    struct err *e)
 {
+	struct bridge_port tolerated = *p;
 	struct bridge_vlans have, want;
 	struct err why = { 0 };
 	int r;
@@ -123,7 +125,9 @@ static int check_port_vlans(struct nl *host_nl, const struct bridge_port *p,
 	r = bridge_vlan_read_port(host_nl, port->index, &have, &why);
 	if (r < 0)
 		return cni_check_merge_error(e, r, &why);
-	compute_port_vlans(p, &have, &want);
+	/* Another VLAN breaks nothing, and upstream's plugin or an earlier release may have left one. */
+	tolerated.preserve_default_vlan |= !is_strict;
+	compute_port_vlans(&tolerated, &have, &want);
 	for (uint32_t vid = 1; vid < BRIDGE_VLANS; vid++) {
 		const char *detail = have.flags[vid] && want.flags[vid] ? " with the wrong tagging"
 									: "";
@@ -161,7 +165,7 @@ int bridge_port_check(struct nl *host_nl, const struct bridge_port *p, const str
 	if (isolated != p->isolated && (isolated || is_strict))
 		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "%s has port isolation %s",
 					      port->name, isolated ? "on" : "off");
-	CNI_CHECK_STEP(r, check_port_vlans(host_nl, p, bridge, port, e));
+	CNI_CHECK_STEP(r, check_port_vlans(host_nl, p, bridge, port, is_strict, e));
 
 	return r;
 }

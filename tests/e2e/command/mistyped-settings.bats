@@ -79,21 +79,11 @@ fix_note() {
 	[[ $out == *'ipv4.gateway = 10.60.0.254'* ]]
 }
 
-@test "a VLAN config without preserveDefaultVlan has a note, which is wrapped at a terminal" {
-	vlan_config() {
-		jq -n "{cniVersion: \"1.0.0\", name: \"lab\", type: \"bridge\", bridge: \"lab0\", ipam: {}} + $1" >"$CNI_CONF_DIR/lab.conf"
-		run_heddle doctor --json
-		out=$(jq '[.[] | select(.finding | contains("preserveDefaultVlan")) | .severity]' <<<"$out")
-	}
+@test "doctor's note on a misspelled key is wrapped at a terminal" {
 	mkdir -p "$CNI_CONF_DIR"
-	vlan_config '{vlan: 10, preserveDefaultVlan: false}'
-	assert_json '. == []'
-	vlan_config '{vlanTrunk: [{id: 10}]}'
-	assert_json '. == ["note"]'
-	vlan_config '{vlan: 10}'
-	assert_json '. == ["note"]'
+	jq -n '{cniVersion: "1.0.0", name: "lab", type: "bridge", bridge: "lab0", ipam: {}, ingress_policy: "isolated"}' >"$CNI_CONF_DIR/lab.conf"
 	out=$(in_ns host "${HEDDLE_IN[@]}" script --quiet --command "stty cols 60; $(printf '%q ' "${HEDDLE_CMD[@]}") doctor" /dev/null | tr -d '\r')
-	[[ $out == *$'the containers of the network lab are\n           also in their'* ]] || fail "$out"
+	[[ $out == *$'heddle ignores the unknown key\n           '*ingress_policy* ]] || fail "$out"
 }
 
 @test "removing what is not there is a warning" {

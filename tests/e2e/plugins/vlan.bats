@@ -193,10 +193,15 @@ doctor() { run_heddle doctor --json; }
 	config=$(conf bridge-l2 '.vlan = 100 | .vlanTrunk = [{id: 5, minID: 10, maxID: 12}, {id: 20}]')
 	cni_add bridge c1 "$config"
 	port=$(result_host_ifname)
-	[[ $(vlans "$port") == "1 5 10 11 12 20 100*" ]] || fail "VLANs: $(vlans "$port")"
+	[[ $(vlans "$port") == "5 10 11 12 20 100*" ]] || fail "VLANs: $(vlans "$port")"
 	config=$(with_prev "$config")
 	cni CHECK bridge "$config" c1 c1 eth0
 	assert_silent
+	in_ns host bridge vlan add dev "$port" vid 1 untagged
+	differs "$config" "$port is in VLAN 1"
+	HEDDLE_STRICT_CHECK='' cni CHECK bridge "$config" c1 c1 eth0
+	assert_silent
+	in_ns host bridge vlan del dev "$port" vid 1
 	in_ns host bridge vlan add dev "$port" vid 200 pvid untagged
 	differs "$config" "$port is in VLAN 100 with the wrong tagging"
 	in_ns host bridge vlan del dev "$port" vid 100
@@ -209,10 +214,10 @@ doctor() { run_heddle doctor --json; }
 	differs "$config" "layer2 does not filter VLANs"
 }
 
-@test "preserveDefaultVlan: false takes the port out of VLAN 1" {
-	cni_add bridge c1 "$(conf bridge-l2 '.vlan = 100 | .preserveDefaultVlan = false')"
-	[[ $(vlans "$(result_host_ifname)") == "100*" ]]
-	cni_add bridge c2 "$(conf bridge-l2 '.vlanTrunk = [{minID: 1, maxID: 4094}] | .preserveDefaultVlan = false')"
+@test "only preserveDefaultVlan leaves the port in VLAN 1" {
+	cni_add bridge c1 "$(conf bridge-l2 '.vlan = 100 | .preserveDefaultVlan = true')"
+	[[ $(vlans "$(result_host_ifname)") == "1 100*" ]]
+	cni_add bridge c2 "$(conf bridge-l2 '.vlanTrunk = [{minID: 1, maxID: 4094}]')"
 	[[ $(vlans "$(result_host_ifname)") != *'*'* ]]
 }
 

@@ -118,6 +118,8 @@ static void on_kube_node_list_synced(void *ctx)
 
 	routes->node_list_synced = true;
 	schedule_route_sync(routes);
+	/* Answer the pods that wait in check_pod_address(). */
+	(void)policy_agent_enforce_now(routes->node->policy_agent);
 }
 
 /* ---- from Nodes to routes ---------------------------------------------------------------- */
@@ -570,6 +572,33 @@ static int remove_stale_gateway_addresses(struct nl *nl, int bridge, const json_
 	return r;
 }
 
+/* The conflist outlasts a reboot, so a pod that starts before the agent can have an earlier podCIDR. */
+static int check_pod_address(void *ctx, const char *network, const struct ip_addr *ip,
+			     struct err *e)
+{
+	const struct routes *routes = ctx;
+	const char *name = routes->node->settings->node_name;
+	const json_t *ranges = json_object_get(json_object_get(routes->nodes, name), "ranges"),
+		     *range;
+	char text[IP_STRLEN];
+	struct ip_net net;
+	size_t i;
+
+	if (strcmp(network, PODS_NETWORK) != 0)
+		return 0;
+	if (!routes->node_list_synced)
+		return -EINPROGRESS;
+	json_array_foreach(ranges, i, range)
+		if (json_is_string(range) && ip_net_parse(json_string_value(range), &net) == 0 &&
+		    ip_net_contains(&net, ip))
+			return 0;
+
+	return err_cni(e, CNI_E_AGAIN,
+		       "%s is not in the podCIDR of Node %s, which has changed; the kubelet's next "
+		       "attempt uses the new one",
+		       ip_str(ip, text), name);
+}
+
 static int ensure_bridge_and_conflist(struct routes *routes, const json_t *ranges, struct err *e)
 {
 	int mtu = refresh_uplink(routes, e), r;
@@ -677,6 +706,7 @@ int routes_mode_start(struct node *node, struct routes **ret, struct err *e)
 		routes_mode_stop(routes);
 		return r;
 	}
+	policy_agent_set_address_check(node->policy_agent, check_pod_address, routes);
 	api_list_and_watch(node->api, "/api/v1/nodes", &nodes, routes);
 	timer_restart(routes->node->loop, &routes->timer, SOON_S);
 	*ret = routes;
@@ -688,6 +718,7 @@ void routes_mode_stop(struct routes *routes)
 {
 	if (!routes)
 		return;
+	policy_agent_set_address_check(routes->node->policy_agent, NULL, NULL);
 	ev_timer_stop(routes->node->loop, &routes->timer);
 	if (ev_is_active(&routes->events)) {
 		ev_io_stop(routes->node->loop, &routes->events);

@@ -22,6 +22,7 @@
 struct api;
 struct err;
 struct ev_loop;
+struct ip_addr;
 struct metrics;
 struct policy_agent;
 
@@ -45,6 +46,17 @@ const char *policy_agent_not_ready_reason(const struct policy_agent *a);
 
 /* Compare the kernel's tables with the policies at once, and repair them.  Return: whether all are enforced. */
 bool policy_agent_enforce_now(struct policy_agent *a);
+
+/*
+ * Decides whether a starting pod may have the address @ip on the CNI network @network.
+ * Return: 0; -EINPROGRESS to be asked again by policy_agent_enforce_now(); or an errno for its ADD.
+ */
+typedef int policy_address_check_fn(void *ctx, const char *network, const struct ip_addr *ip,
+				    struct err *e);
+
+/* @check: NULL admits every address */
+void policy_agent_set_address_check(struct policy_agent *a, policy_address_check_fn *check,
+				    void *ctx);
 
 void policy_agent_register_metrics(struct policy_agent *a, struct metrics *m);
 

@@ -557,7 +557,7 @@ routed_pod() {
 		api POST namespaces/shop/pods "{\"metadata\": {\"name\": \"$2\", \"namespace\": \"shop\", \"labels\": {\"app\": \"$2\"}},
 			\"spec\": {\"nodeName\": \"a\"}}" >/dev/null
 	fi
-	on_host a jq -c '{cniVersion, name} + .plugins[0]' /etc/cni/10-heddle.conflist |
+	on_host a jq -c '{cniVersion, name} + .plugins[0]' "${CONFLIST:-/etc/cni/10-heddle.conflist}" |
 		on_host a env CNI_COMMAND="$1" CNI_CONTAINERID="pod-$2" CNI_IFNAME=eth0 CNI_NETNS="/run/netns/$2" CNI_PATH=/run/bin \
 			CNI_ARGS="IgnoreUnknown=1;K8S_POD_NAMESPACE=shop;K8S_POD_NAME=$2" /run/bin/heddle-bridge
 }
@@ -706,6 +706,23 @@ readyz_says() { on_host a curl -s -m 60 http://127.0.0.1:4795/readyz | grep -qF 
 	wait_for has_route
 	agents_ready a
 	container_reaches a new 10.244.5.1
+}
+
+@test "routes: a pod does not start with the conflist of an earlier podCIDR" {
+	routed_start
+	agents_ready a
+	container_new a early
+	on_host a cp /etc/cni/10-heddle.conflist /run/earlier
+	api DELETE nodes/a >/dev/null
+	routed_node a 10.244.5.0/24 "InternalIP=$(host_ip a)"
+	wait_for on_host a grep -q 10.244.5.0 /etc/cni/10-heddle.conflist
+	# After a reboot, the runtime can read the file before the agent has replaced it.
+	CONFLIST=/run/earlier fails_with 'is not in the podCIDR of Node a' routed_pod ADD early
+	[[ -z $(container_address a early 4) ]]
+	api DELETE namespaces/shop/pods/early >/dev/null
+	wait_for on_host a sh -c '! ip address show heddle-pods | grep 10.244.1.1'
+	routed_pod ADD early >/dev/null
+	[[ $(container_address a early 4) == 10.244.5.* ]]
 }
 
 @test "a rejected PATCH of NetworkUnavailable is retried, and /readyz reports it meanwhile" {

@@ -105,16 +105,21 @@ def service_at_one_address(world: World) -> Iterator[Operation]:
     yield Operation("create", create_service("web", "overlay", f"127.0.0.1:{WEB}"), SETTLE, connections=connections)
 
 
+def update_overlay(network: str, options: str) -> str:
+    """The command waits only five seconds for h2, whose daemons are held at each step.  APPLY_UPDATE waits for the rest."""
+    return f"{update(network, options)} 2>/run/update.err || grep 'has not applied' /run/update.err"
+
+
 def restrictions(world: World) -> Iterator[Operation]:
     connections = with_tasks(world)
     harmless = {"connections": connections, "changes_probes": False}
     yield Operation("network-create", create("overlay-egress"), SETTLE, keeps_state=True, **harmless)
     yield Operation("network-rm", "heddle network rm overlay-egress", SETTLE, keeps_state=True, **harmless)
-    yield Operation("update-ingress", update("overlay", f"--allow-ingress {INGRESS}"), APPLY_UPDATE, **harmless)
+    yield Operation("update-ingress", update_overlay("overlay", f"--allow-ingress {INGRESS}"), APPLY_UPDATE, **harmless)
     yield Operation("service-create", create_service("web", "overlay", WEB), SETTLE, connections=connections)
     yield Operation("service-rm", "heddle service rm web", SETTLE, ("t1",), (WEB,), connections)
-    yield Operation("update-egress", update("overlay", f"--allow-egress {EGRESS}"), APPLY_UPDATE, connections=connections)
-    yield Operation("update-internal", update("overlay-encrypted", "--internal"), APPLY_UPDATE, connections=connections)
+    yield Operation("update-egress", update_overlay("overlay", f"--allow-egress {EGRESS}"), APPLY_UPDATE, connections=connections)
+    yield Operation("update-internal", update_overlay("overlay-encrypted", "--internal"), APPLY_UPDATE, connections=connections)
 
 
 def restart_netd(world: World) -> str:

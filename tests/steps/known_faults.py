@@ -20,10 +20,9 @@ class KnownFault(NamedTuple):
 UNMASQUERADED = r"[cegp][12]>.* from (10\.\d\.0\.|fd10:\d::)1[12]$"
 
 PLANTED = "planted, to show that the stepper finds it"
-RULES_LATER = "the interface works for a moment without its rules; see heddle-firewall(8)"
-MASQUERADING_LATER = "masquerading returns for one container after another, and an answered flow keeps its source; see heddle-repair(8)"
-ISOLATION_LATER = "after a flush, networks are isolated again one after another; see docs/allow-lists.md"
-PORT_WITHOUT_BRIDGE = "a port of a deleted bridge answers ARP for the gateway until its repair; see heddle-repair(8)"
+RULES_LATER = "the interface works for a moment without its rules; see docs/security.md"
+MASQUERADING_LATER = "masquerading returns for one container after another, and an answered flow keeps its source"
+PORT_WITHOUT_BRIDGE = "a port of a deleted bridge answers ARP for the gateway until its repair"
 ADD_DURING_RM = "network rm cannot exclude an engine that has read the conflist, so both succeed"
 NAMES_CUT_OFF = "DEL cuts the interface off while the container's route to the name server still uses it; see heddle-firewall(8)"
 
@@ -36,7 +35,6 @@ KNOWN_FAULTS = [
     KnownFault("repair-(flush|inet-table)/repair|update-internal/back", "STUCK", r"(?!\w+>outside )" + UNMASQUERADED, MASQUERADING_LATER),
     KnownFault("repair-bridge-icc/repair", "SOURCE", UNMASQUERADED, PORT_WITHOUT_BRIDGE, is_certain=False),
     KnownFault("repair-bridge-icc/repair", "STUCK", r"(?!\w+>outside )" + UNMASQUERADED, PORT_WITHOUT_BRIDGE, is_certain=False),
-    KnownFault("repair-flush/repair", "OPEN", r"g1>[ip][12] udp", ISOLATION_LATER),
     KnownFault("overlap-engine-add-rm-reversed", "LASTS", "zz-heddle-other.conflist exists: no longer", ADD_DURING_RM),
     KnownFault("second-plain-internal/del", "LOST", "x>outside dns", NAMES_CUT_OFF),
     KnownFault("control/faults", "OPEN", r"\w+>p1 udp", PLANTED),

@@ -78,8 +78,8 @@ write_stack() {
 		done
 	done
 
+	# Compose can have created the container although the network was refused, and would start it with the old network's name.
 	write_stack 'name: back, external: true'
-	compose a shop up --detach
-	compose b shop up --detach
+	for host in a b; do compose "$host" shop up --detach --force-recreate; done
 	wait_for docker_pings b shop-web-1 "$(docker_ip a shop-web-1 back)"
 }

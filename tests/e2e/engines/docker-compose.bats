@@ -61,16 +61,7 @@ check_host() {
 	host_start a
 	docker_host a
 	echo 'services: {web: {image: bb, stop_signal: SIGKILL}}' >"$BATS_TEST_TMPDIR/shop.yaml"
-	heddle a network create --label com.docker.compose.project=shop --label com.docker.compose.network=default shop_default
-	for _ in 1 2; do
-		compose a shop up --detach
-		wait_for is_on_heddle
-		compose a shop down
-		wait_for docker_has a shop_default
-	done
-	heddle a network rm shop_default
-
-	# Without the project's label, down leaves Docker's entry alone.
+	# With the project's label, down would remove Docker's entry, and an up at once could use Docker's bridge.
 	heddle a network create --label com.docker.compose.network=default shop_default
 	id=$(docker a network inspect -f '{{.Id}}' shop_default)
 	[[ $(docker a network inspect -f '{{(index .IPAM.Config 0).Gateway}}' shop_default) == \

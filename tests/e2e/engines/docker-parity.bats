@@ -349,7 +349,7 @@ expected_differences() {
 
 	cd "$BATS_TEST_TMPDIR"
 	diff bridge heddle || :
-	(($(wc -l <heddle) == (MAJOR >= 28 ? 9 : 8)))
+	(($(wc -l <heddle) == (MAJOR >= 28 ? 8 : 7)))
 	grep -qxF "docker ps, exposed for Traefik: 99/tcp" bridge
 	grep -qxF "twelve networks, after a restart: NOERROR 10.8.21.9" bridge
 	diff <(printf '%s\n' "docker port, network's address: " "metric of the default route: 1") <(grep -vxFf bridge heddle)

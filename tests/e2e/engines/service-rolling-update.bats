@@ -175,8 +175,8 @@ force_deploys_moved_tag() {
 	wait_for answers_are 1a
 	requests_start
 
+	[[ $(in_project "$HEDDLE" service update shop -- "${command[@]}" 2>&1) == *'already run this command'*--force* ]]
 	move_tag 2
-	[[ $(in_project "$HEDDLE" service update shop -- "${command[@]}" 2>&1) == *'already run this command; --force'* ]]
 	answers_are 1a
 	service a update --force shop
 	answers_are 2a

@@ -357,7 +357,8 @@ chain_of() { in_ns host nft get element inet heddle_policy ingress4 "{ ${ips[$1]
 		local before
 		before=$(chain_of db 2>/dev/null) || :
 		AGENT=$program agent_restart
-		wide_policy db 20 22
+		# A chain is named after its rules.  Each agent gets other rules, so that the test sees when it has written them.
+		if [[ $program == "$old" ]]; then wide_policy db 21 22; else wide_policy db 20 22; fi
 		tell whole
 		wait_for 30 is_rewritten "$before"
 		for ip in ${ips[db]}; do

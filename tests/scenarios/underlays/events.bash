@@ -22,9 +22,11 @@ lease() {
 	OWN[$1]=$2
 }
 
-# swap_names HOST DEVICE OTHER: the routes by the two are lost
+# swap_names HOST DEVICE OTHER: as at a boot, both are down meanwhile, and their routes are lost.  In one request, the kernel would
+# rename a device before it sets it down.
 swap_names() {
-	does "$1" "ip link set $2 down name swapped; ip link set $3 down name $2; ip link set swapped name $3
+	does "$1" "ip link set $2 down; ip link set $3 down
+		ip link set $2 name swapped; ip link set $3 name $2; ip link set swapped name $3
 		ip link set $2 up; ip link set $3 up"
 }
 

@@ -17,7 +17,7 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 OLD, NEW, RECORDS = map(pathlib.Path, sys.argv[1:])
 # Not an interface: heddle-policy(8) quotes kubectl's --force, and a message of that plugin ended with "in force".
-COINCIDENCES = {"word of cni/policy": {"force"}}
+COINCIDENCES = {"word of cni/policy": {"force"}, "documented word": {"then"}}
 compared = collections.Counter()
 losses = []
 

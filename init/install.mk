@@ -42,6 +42,7 @@ stage-cni: cni
 	$(call stage_files,0755,$(CNIBINDIR),$(PLUGINS))
 	$(call stage_files,0644,$(MANDIR)/man8,$(MANS_cni))
 	$(call stage_page_links,portmap,ports)
+	$(call stage_page_links,policy,kubernetes)
 	$(call stage_files,0644,$(NETWORKDDIR),init/networkd/00-heddle.network)
 	$(call stage_units,$(SYSTEMD_cni))
 	$(call stage_files,0755,$(dir $(PLUGINLINK)),init/selinux-module)
@@ -73,11 +74,14 @@ stage-cli: cli
 	@install -D -m 0644 init/firewalld/service.xml '$(STAGE)$(FIREWALLDDIR)/services/heddle.xml'
 	@install -D -m 0644 completions/heddle.bash '$(STAGE)$(BASHDIR)/heddle'
 	$(call stage_files,0644,$(ZSHDIR),completions/_heddle)
-	$(call stage_files,0644,$(MANDIR)/man7,$(filter %.7,$(MANS_cli)))
 	$(call stage_files,0644,$(MANDIR)/man8,$(filter %.8,$(MANS_cli)))
 	$(call stage_page_links,attach,detach check)
 	$(call stage_page_links,cluster,node token key docker-join)
 	$(call stage_page_links,lxc,lxc-hook lxc-config)
+	$(call stage_page_links,ps,names)
+	$(call stage_page_links,map,links graph)
+	$(call stage_page_links,network,podman)
+	@install -d '$(STAGE)$(MANDIR)/man7' && ln -s ../man8/heddle-network.8 '$(STAGE)$(MANDIR)/man7/heddle-allow-lists.7'
 	@init/install-docs '$(STAGE)$(DOCDIR)'
 
 # All components that the command line names are one installation, as they share the stage and the manifest.

@@ -39,19 +39,8 @@ _TARGET_ is one of:
 - the path of a network namespace
 - the name or ID of a running container (see CONTAINERS)
 
-A number always means a PID; give the path if a namespace has a numeric name. The host's own namespace is refused. An *ip netns* name
+A number always means a PID; give the path if a namespace has a numeric name. An *ip netns* name
 becomes the container's name and its CNI container ID. Use *--name* for a namespace that has no name.
-
-An engine does not know of a network that *attach* has added to its container, and the attachment ends with the container's namespace. The
-command warns of what differs from the engine's own *network connect*:
-
-- The container does not resolve the network's names if it is Docker's, or if its engine has given it no heddle network with DNS. Others
-  resolve the container.
-- Docker and Podman number the interfaces from their own records, so their next *network connect* fails if *attach* has taken that ethN.
-  For Podman, choose another name with *ifname=*. Docker's may also fail on the routes that *attach* has added, so detach first.
-
-If the container has attachments in an earlier namespace, *attach* removes them once it has opened the new one. It keeps them, and warns, if
-*--name* is that of another namespace which is still at its path.
 
 *-n*, *--network* _NETWORK_[:_OPTIONS_]
 	Attach to this network; may be repeated. Default: *bridge*. _NETWORK_ is the name, ID or ID prefix of any network in the CNI config
@@ -65,7 +54,7 @@ If the container has attachments in an earlier namespace, *attach* removes them 
 *-p*, *--publish* [[_IP_:]_HOSTPORT_[-_LAST_]:]_PORT_[-_LAST_][/_PROTOCOL_]
 	Publish a container port on the host; may be repeated. _PROTOCOL_ is *tcp* (the default), *udp* or *sctp*. Write an IPv6 address in
 	brackets. Without _HOSTPORT_, *heddle* picks a free host port. If you give a range of host ports for one container port, it picks the
-	first free one; the ports of containers that are gone count as free. The argument is limited to 127 characters.
+	first free one; the ports of containers that are gone count as free.
 
 	Internal and macvlan networks cannot publish ports. With several networks, the ports are published on the last network that can publish
 	ports, and that network also provides the default route. For an unprivileged user, they are published on the first network, and
@@ -97,7 +86,7 @@ If the container has attachments in an earlier namespace, *attach* removes them 
 	file on _/etc/resolv.conf_, so the programs that it runs can resolve container names. If no network has DNS enabled, the file lists the
 	host's servers, except those on loopback addresses. If that leaves none, it lists the servers that systemd-resolved forwards to.
 
-	The command fails if the file exists and *heddle* did not write it. *heddle detach* removes the file when the container leaves its last
+	*heddle detach* removes the file when the container leaves its last
 	network, and *heddle gc* removes it after *ip netns del*.
 
 *--dns* _ADDRESS_, *--dns-search* _DOMAIN_, *--dns-option* _OPTION_
@@ -111,10 +100,8 @@ If the container has attachments in an earlier namespace, *attach* removes them 
 *--json*
 	Print a JSON array of objects with the fields that are listed under *--format*.
 
-To attach to the same network twice, give the second attachment a different *ifname*. Without it the command is refused, or only warns
-if dockerd, or another container in the namespace, has made the first attachment. The network *host* is refused, as in Docker. The
-network *none* only brings up the loopback interface. *none* cannot be combined with other networks, and it refuses a namespace that has any
-other interface.
+To attach to the same network twice, give the second attachment a different *ifname*.
+The network *none* only brings up the loopback interface.
 
 *heddle* passes ports and addresses to the plugins as CNI capability arguments. If no plugin of the network declares the _ips_ capability,
 *heddle* passes the addresses in CNI_ARGS instead. As with Podman, CNI_ARGS also carries any requested MAC address, and the container's name
@@ -129,17 +116,16 @@ container's engine attached stay until the container exits. That includes those 
 _TARGET_ is a container (see CONTAINERS). Detaching works even if the namespace or the network's file is gone, because the cached result
 contains the attachment's config. It also works while the container's engine is stopped or does not answer.
 
-If a plugin fails, the container keeps its address. Otherwise a leftover published port could forward to the next container that gets the
-address. Run *detach* again, or run *heddle gc* once the container is gone.
+If a plugin fails, the container keeps its address.
+Run *detach* again, or run *heddle gc* once the container is gone.
 
 *-n*, *--network* _NETWORK_
 	Detach from this network only, even if the engine attached it; may be repeated. If dockerd attached it, *heddle* asks dockerd to
 	disconnect it, so the container stays off the network after a restart. If dockerd
-	is stopped, does not answer or refuses, and for any other engine, *heddle* detaches the container itself. The engine then connects the
-	network again at the next start, and a warning names its own command.
+	is stopped, does not answer or refuses, and for any other engine, *heddle* detaches the container itself.
 
 *-a*, *--all*
-	Also detach from the networks that the engine attached, with that warning; no engine is involved. *--all* is implied if the container
+	Also detach from the networks that the engine attached, without telling the engine. *--all* is implied if the container
 	has exited.
 
 *--drain*[=_SECONDS_]
@@ -151,8 +137,8 @@ address. Run *detach* again, or run *heddle gc* once the container is gone.
 *heddle check* runs CNI CHECK to compare each of the container's attachments with its cached result. The column *WHY* describes any
 difference, and *heddle repair* fixes it.
 
-CHECK requires cniVersion 0.4.0 or later, so attachments to older networks are shown as _unchecked_. One example is containerd's
-_cni-loopback_ network, which brings up _lo_ in each pod. heddle's plugins check only attachments that they made, so those of the
+CHECK requires cniVersion 0.4.0 or later, so attachments to older networks are shown as _unchecked_.
+heddle's plugins check only attachments that they made, so those of the
 upstream plugins are _unchecked_ too.
 
 # CONTAINERS
@@ -167,34 +153,17 @@ container in the same way. The first of these that matches is taken:
 . the name that *heddle ps* derives for a container of Nomad or nerdctl
 . a prefix of a hexadecimal ID, or at least 12 characters of any other ID. So *web* never means *web2*
 
-Among containers that match in the same way, a running one is preferred to one that has exited, except by a prefix. *detach* and *network
-disconnect* take the one that has exited if the running one has no attachment.
-
-A namespace, and the ID or name of a live attachment, need no engine. Only *attach* and *network connect* confirm such a name with the
-engines, because it may have passed to another container. For anything else *heddle* asks Podman, Docker and nerdctl, waits at
-most 15 seconds for each, and does not start a stopped dockerd.
-
 A container in a Podman pod, or with *--network container:*, stands for the attachments of the namespace that it shares. *attach* and
 *connect* add a network for all containers in that namespace. *detach* and *disconnect* remove only what those commands have added. Without
-a network's name, a member loses only the networks that were added for it. For a network that the engine gave the namespace, they fail and name the container that owns it.
+a network's name, a member loses only the networks that were added for it.
 
 A member's attachments survive its restart. If root repeats a member's *attach* with the same networks and options, it changes nothing, warns,
-and prints the existing attachments. Ports that heddle has chosen stay the same. A repetition with other options or ports fails, as does a repeated *connect*: run *heddle detach* first.
-
-# CONCURRENCY
-
-Commands for the same container are serialised; commands for different containers run in parallel. If *heddle attach* is killed, the next
-*attach*, *detach* or *heddle gc* cleans up after it.
+and prints the existing attachments. Ports that heddle has chosen stay the same.
 
 # FILES
 
-_/var/lib/cni/results/NETWORK-ID-INTERFACE_
-	libcni's result cache (*--cache-dir*). Engines and *heddle* write one entry per attachment, so any of them can find, check and remove
-	it. *heddle* adds a _heddle_ object to its own entries, with the container's name and the inode of its namespace.
-
 _/var/lib/cni/results/.heddle.lock_
-	The lock file. A command locks one byte per container while it changes that container's attachments. After waiting three
-	seconds for this or another lock, a command names the process that holds it.
+	The lock file.
 
 _/etc/netns/NAME/resolv.conf_
 	Written by *--resolv-conf*. The first line marks the file as generated. *heddle* does not touch a file that lacks this mark.

@@ -43,22 +43,17 @@ the bridge. The result lists the bridge, the host end and the container end, in 
 The MAC address is the first of these that is set: _runtimeConfig.mac_ (capability "mac"), _args.cni.mac_, MAC in CNI_ARGS. If none is set,
 the MAC address is random.
 
-The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD, DEL, CHECK, GC, STATUS and VERSION.
-DEL and GC need neither the namespace nor a previous result.
-
 # KEYS
 
 *bridge* (string, default "cni0")
-	Name of the bridge. ADD fails if an interface of another type has this name. The kernel allows 1,023 ports per bridge; beyond that, ADD
+	Name of the bridge. The kernel allows 1,023 ports per bridge; beyond that, ADD
 	fails with an error that names the limit.
 
 *isGateway* (boolean, default false)
-	Assign each subnet's gateway address to the bridge. If IPAM returns no gateway, the first address of the subnet is used. If another
-	interface has the gateway address when the bridge is created, ADD fails and names the interface. However, if the other interface is a
-	heddle bridge without ports, ADD removes the address from it and continues.
+	Assign each subnet's gateway address to the bridge. If IPAM returns no gateway, the first address of the subnet is used.
 
-	The bridge also gets a gateway that is outside the subnet, and the host then has no route to the containers. If that address belongs to
-	the host's LAN, ADD warns, and the host no longer reaches the machine that has it. To use a router of the LAN, leave this key unset.
+	The bridge also gets a gateway that is outside the subnet, and the host then has no route to the containers.
+	To use a router of the LAN, leave this key unset.
 
 	The key also enables IP forwarding for the subnet's address family, unless _firewall.internal_ is true. If the host's IPv6 default route
 	comes from router advertisements, _accept_ra_ is set to 2 on that interface so that the route survives. See *heddle-restore-host*(8).
@@ -106,15 +101,13 @@ DEL and GC need neither the namespace nor a previous result.
 *vlan* (0 to 4094, default 0)
 	VLAN of the port's untagged frames (PVID). Several networks can share a bridge this way, each in its own VLAN. The gateway address is
 	then assigned to an interface named BRIDGE.VLAN, or hw_HASH_.VLAN if that name would exceed 15 characters. Requires a kernel with
-	CONFIG_BRIDGE_VLAN_FILTERING. An existing bridge must already have VLAN filtering enabled:
-	_ip link set BRIDGE type bridge vlan\_filtering 1_. If filtering is turned off later, *heddle repair* turns it on again, unless the
-	bridge has a port that is not heddle's.
+	CONFIG_BRIDGE_VLAN_FILTERING.
 
 *vlanTrunk* (list of {"id": N}, {"minID": N, "maxID": N}, or both in one object)
 	VLANs that the port carries tagged.
 
-*preserveDefaultVlan* (boolean, default true)
-	Keep the port in the bridge's default VLAN, 1, in addition to *vlan* and *vlanTrunk*. Upstream's default is false since 1.8.
+*preserveDefaultVlan* (boolean, default false)
+	Keep the port in the bridge's default VLAN, 1, in addition to *vlan* and *vlanTrunk*. With only *vlanTrunk*, the container needs it for untagged traffic.
 
 *macspoofchk* (boolean, default false)
 	Drop frames from the container that have a spoofed source MAC address. To check IP addresses, ARP and neighbour discovery as well, use
@@ -127,27 +120,22 @@ DEL and GC need neither the namespace nor a previous result.
 	Leave the container's interface down. Cannot be combined with *ipam*.
 
 *linkLocal* (boolean, default true)
-	Let a container that has no IPv6 address from IPAM configure a link-local address (fe80::…). Configuring that address sends about eight multicast
-	packets, which the bridge floods to every other container. *heddle network create* sets this key to false.
+	Let a container that has no IPv6 address from IPAM configure a link-local address (fe80::…).
+	*heddle network create* sets this key to false.
 
 *portIsolation* (boolean, default false)
 	Make the port an isolated bridge port. Containers on isolated ports can reach the host but not each other.
 
 *names* (string, default none)
 	Let containers resolve each other by name, as the plugin *heddle-dnsname*(8) does. The value is that plugin's _domainName_ and may be
-	empty. If the DNS server cannot run, containers start without name resolution, unless the network has _dnsServers_ or an egress
-	allow-list that affects DNS.
+	empty.
 
 *dnsServers* (list of IP addresses, default the host's servers)
 	With _names_: the same as this key of *heddle-dnsname*(8).
 
 *ipam* (object)
 	The IPAM plugin and its configuration; see *heddle-host-local*(8) and *heddle-static*(8).
-	Without this key, or with an empty type, the container gets an interface but no address. The dhcp plugin is called once the port is up,
-	and releases its lease before the bridge port is removed.
-
-*dns* (object: nameservers, domain, search, options)
-	If any of its keys is set, the *dns* object replaces the DNS settings that IPAM returns.
+	Without this key, or with an empty type, the container gets an interface but no address.
 
 *tuning*, *portmap*, *firewall*, *bandwidth*, *dnsname*, *policy* (objects)
 	See PARTS.
@@ -176,30 +164,13 @@ with its name to the config:
 Each object takes the keys of the corresponding plugin, and may be empty. _capabilities_ stays outside these objects. ADD runs the parts in
 this order: *heddle-tuning*(8), *heddle-portmap*(8), *heddle-firewall*(8), *heddle-bandwidth*(8), *heddle-dnsname*(8), *heddle-policy*(8).
 Unless *tuning* changes the MAC address, *bridge* and *overlay* run *firewall* first, before the interface can carry traffic.
-If one part fails, ADD rolls everything back. DEL cuts a container with *firewall* or *policy* off, and removes all parts. Then it removes the
-interface and releases the addresses.
 DEL needs no free disk space, and runs every step even if one fails. It then fails too, and keeps the addresses if the interface, a rule or
 a DNS name is left. The next DEL finishes the work.
 
 *heddle network create* writes configs that use parts. To use plugins from other projects, write a chain; see
 _/usr/share/doc/heddle/upstream.md_.
 
-# ROUTES
-
-The plugin installs the routes that IPAM returns, including their _mtu_, _advmss_, _priority_, _table_ and _scope_. A route without a
-gateway uses the first gateway of its address family.
-
-# FILES
-
-_/var/lib/cni/networks/NETWORK/_
-	The leases of host-local.
-
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-
 # SEE ALSO
 
-*heddle-host-local*(8), *heddle-static*(8), *heddle-portmap*(8), *heddle-firewall*(8), *heddle-tuning*(8), *heddle-bandwidth*(8),
+*heddle*(8), *heddle-host-local*(8), *heddle-static*(8), *heddle-portmap*(8), *heddle-firewall*(8), *heddle-tuning*(8), *heddle-bandwidth*(8),
 *heddle-host*(8), *heddle-none*(8), *bridge*(8), *nft*(8)

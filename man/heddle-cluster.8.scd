@@ -31,14 +31,6 @@ node1 has the address 10.0.0.1:
 
 ```
 node1# heddle cluster init
-Created a cluster with this host as node node1.
-To add a host, run this command on it:
-
-    heddle cluster join - 10.0.0.1
-
-and enter this token. …
-
-heddle-join-1-qk0…
 node2# heddle cluster join - 10.0.0.1
 Token: heddle-join-1-qk0…
 node2# heddle network create --driver overlay --subnet 10.20.0.0/16 web
@@ -60,8 +52,7 @@ node1# heddle detach db && ip netns delete db
 # DESCRIPTION
 
 A cluster is a group of hosts, or nodes, that run *netd*(8) and have joined each other. A network with scope *swarm* spans all nodes. A
-network with scope *global* is defined once, and each node runs a separate instance of the network. The commands below talk to the local netd
-through its control socket.
+network with scope *global* is defined once, and each node runs a separate instance of the network.
 
 _NODE_ is a node's name, its ID, or a unique prefix of its ID. A command that has no result to print confirms what it did only if
 standard output is a terminal.
@@ -80,9 +71,7 @@ standard output is a terminal.
 	command returns once another host has responded through the tunnel.
 
 	The command waits up to 30 seconds for the cluster's networks. If they have not arrived by then, it warns and exits with 0.
-
-	The command also warns and exits with 0 if another host does not respond at the address that it advertises. The warning names the route
-	that you need to add. If the cause is NAT between the hosts, create a new cluster with *cluster init --tunnel* instead.
+	The command also warns and exits with 0 if another host does not respond at the address that it advertises.
 
 	If netd is not running, *cluster init* and *cluster join* run *systemctl enable --now heddle-netd*. Without systemd, start netd first.
 
@@ -90,9 +79,7 @@ standard output is a terminal.
 	Leave the cluster permanently. Another node takes over this node's address ranges, and the cluster's networks are removed from this host.
 	If local containers use the cluster's networks, the command fails and lists the containers. With *-f*, the containers keep running but
 	are cut off, even after a new join, until you restart or reconnect them; *heddle doctor* lists them. You also need *-f* if this host
-	holds the cluster key and other hosts are alive, but none of them holds the key. A node cannot hand over its address ranges if no other
-	node is alive, or if none has responded since its last reboot. The command then succeeds with a warning, which names the networks and the
-	*node forget* that frees their ranges. If netd's store cannot be written, the command fails and changes nothing, also with *-f*.
+	holds the cluster key and other hosts are alive, but none of them holds the key.
 
 *cluster status*
 	Show the holders of the cluster key, the next step of a key rotation, the nodes, and the findings of *heddle-doctor*(8) about the
@@ -102,13 +89,12 @@ standard output is a terminal.
 # NODES
 
 *node ls*
-	List the nodes. STATE is *alive*, *suspect* (not responding), *dead*, *left*, or *forgotten* (running, but not a full member; see *node
-	forget*). A dead node's containers are omitted from DNS, but *heddle service ps* and *heddle map* still show them. Packets are still
-	forwarded to a dead node's containers, because often only netd is down and the containers still run.
+	List the nodes. STATE is *alive*, *suspect* (not responding), *dead*, *left*, or *forgotten* (running, but locked out by *node
+	forget*). A dead node's containers are omitted from DNS, but *heddle service ps* and *heddle map* still show them.
 
 	TUNNEL shows whether container traffic passes between this node and the listed one. The value is *ok*, or says which packets are lost in
-	which direction. netd tests unencrypted networks, encrypted networks and the published ports of encrypted networks separately, and the
-	column shows the worst result. *-* means that the two nodes share no network. *no WireGuard session* means that traffic on encrypted
+	which direction.
+	*-* means that the two nodes share no network. *no WireGuard session* means that traffic on encrypted
 	networks is being dropped. In a cluster with a tunnel, *by* _NODE_ names the relay host in use, and *over TCP* means that UDP is blocked.
 	With *--format*, the field *Handshake* gives the seconds since the last WireGuard handshake.
 
@@ -123,20 +109,15 @@ standard output is a terminal.
 
 *node drain*
 	Prepare this node for maintenance. Its tasks get no new service connections, and the command waits for the open ones. After *-t*
-	_SECONDS_ (default: 60) it warns and exits with 0; *-t 0* does not wait. No container is stopped. A service's last healthy tasks keep
-	serving, with a warning. The drain lasts across reboots, until *--off*.
-
-	If no live, undrained node owns addresses of a network, VNIs or subnets, this node gives one a share of its own, so that the
-	others can start containers and create networks while it is off. If that is impossible within *-t*, or the cluster has only two
-	hosts, the command warns and still exits with 0.
+	_SECONDS_ (default: 60) it warns and exits with 0; *-t 0* does not wait. No container is stopped.
+	The drain lasts across reboots, until *--off*.
 
 	The node refuses containers on cluster networks, unless one with the same ID or name has run here before. Docker does not identify
 	a container to its drivers, so Docker's containers are never refused. If Kubernetes pods use a cluster network, Kubernetes marks
 	the drained node NotReady and evicts its pods after five minutes.
 
 *node forget*
-	Remove a permanently lost node and take over its address ranges. Every remaining node must acknowledge the removal first, because any of
-	them may have received ranges from the lost node. The command returns once all nodes have acknowledged, apart from nodes that are also
+	Remove a permanently lost node and take over its address ranges. The command returns once all nodes have acknowledged the removal, apart from nodes that are also
 	being forgotten. *--wait* limits the wait (default: 60 seconds). *--dry-run* changes nothing. At a terminal, it shows the node's
 	address ranges and says whether the command would be refused. In a pipe or with *--json*, it prints the node's record as JSON,
 	including its ranges. Forget one node at a time. If several nodes have the same name, the command picks the dead one.
@@ -144,29 +125,15 @@ standard output is a terminal.
 	A replacement can join under a dead node's name while the removal is still waiting for acknowledgements. If the old host starts
 	before the removal completes, the removal is cancelled and both are full members: turn the old host off, and forget it again.
 
-	Do not forget a host that is only powered off or partitioned: its containers' addresses would be given to other containers. The
-	command therefore requires *--force* in these cases:
-
-	- The node is alive.
-	- The host or one of its containers still responds, for example because only netd is down, or because the host was reinstalled at
-	  the same address.
-	- The node owns container addresses and has been silent for less than three minutes. One exception needs no *--force*:
-	  the node had no container when it last answered, and owns only shares, the free addresses that other nodes gave it as a reserve. If
-	  that node is only partitioned, it may have started a container since.
+	Do not forget a host that is only powered off or partitioned: its containers' addresses would be given to other containers.
+	*--force* forgets a node that is alive, still responds, or has been silent for less than three minutes.
 
 	To forget the only node with the cluster key, confirm with *y* at the terminal or pass *--without-key*. Once that node is forgotten, no
-	further host can join the cluster. If its host starts later, *key seal* there and *key open* on a member rescue the key.
-
-	A forgotten host is locked out, and so is an old disk of a host that has left: the members ignore it and its containers, and it
-	refuses new containers. It says so in *node ls* and *heddle doctor* within seconds of reaching a member. To add it as a new node,
-	run *cluster leave -f* on it, and then *cluster join* with a new token. Members that run 2.8.0 may still accept it.
-
-	The host's disk keeps the gossip key, with which an attacker can pose as another node. If the host was stolen, also run *key rotate*.
+	further host can join the cluster.
 
 *node settle*
-	Make addresses that two nodes claimed available for allocation again. Two nodes can claim the same addresses when a live node is forgotten,
-	or when a node runs from an old backup. All nodes then pick the same owner, but the addresses stay frozen: no node allocates them until you
-	run *node settle*. First restart the containers that lost their address; *heddle doctor* on the other nodes lists them. Then run *node
+	Make addresses that two nodes claimed available for allocation again.
+	First restart the containers that lost their address; *heddle doctor* on the other nodes lists them. Then run *node
 	settle* on the node that now owns the addresses. To find that node, run *node settle --dry-run* on any node.
 
 # TOKENS
@@ -197,14 +164,11 @@ All nodes encrypt their messages with one shared key. Rotate it in three steps:
 	Invalidate the oldest key that is not in use.
 
 In a routine rotation, give hosts that are offline time to return before you run *remove*. After a theft, do not wait: see "A host is stolen" in
-_/usr/share/doc/heddle/cluster-recovery.md_.
-
-A node that missed the whole rotation authenticates with its own identity and requests the new key, unless it was forgotten.
+_/usr/share/doc/heddle/cluster.md_.
 
 # THE CLUSTER KEY
 
-The cluster key admits new nodes. Initially only the node that created the cluster has this key. Copy the key to a second node, so that you
-can still add hosts if one node is lost. *cluster join* and *heddle doctor* remind you to make that copy. The key is never copied
+The cluster key admits new nodes. The key is never copied
 automatically, because its holder has full control of the cluster.
 
 *key seal*
@@ -229,8 +193,6 @@ automatically, because its holder has full control of the cluster.
 
 	With *--swarm*, *docker-join* prints the command that creates the network for Swarm services. Run the printed command once, on a Swarm
 	manager. Beforehand, run *heddle install --engine docker --swarm --write* on each host that will run tasks.
-
-_/usr/share/doc/heddle/docker.md_ shows how to create a cluster network from Docker.
 
 # EXIT STATUS
 

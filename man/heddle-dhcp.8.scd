@@ -38,7 +38,7 @@ systemctl enable --now heddle-dhcp.socket
 
 # DESCRIPTION
 
-*dhcp* is called by the plugin that creates the interface. bridge, macvlan, vlan and host-device bring the interface up before they call *dhcp*.
+*dhcp* is called by the plugin that creates the interface.
 Only IPv4 is supported.
 
 *ADD* asks the daemon for a lease. The result contains the address, gateway, routes, DNS servers and domain that the server supplies. If
@@ -51,28 +51,15 @@ address only after the lease has expired.
 
 ## Renewal and expiry
 
-The daemon runs one process per lease to renew it, and drops the lease when the container's namespace is gone. Leases are stored in the
+Leases are stored in the
 directory _PATH_.leases, where _PATH_ is the daemon's socket, so they survive a restart of the daemon. While the daemon is not running, no
 address is renewed or removed.
 
-At the time T1 the daemon asks the lease's server to renew it. From T2 on it broadcasts the request to all servers, by a packet socket that the
-container's own firewall does not filter. The server's T1 and T2 apply if 0 < T1 < T2 < lease time; otherwise they are 1/2 and 7/8 of the lease
-time. A restart of the daemon keeps these timers.
-
 A renewal only extends the lease. If it has another router, other routes or other DNS servers, reattach the container to apply them.
-
-On a LAN with several servers, any of them can extend a lease, but only the one that granted it last can revoke it. A NAK that names another
-server is ignored, also after T2.
-
-Servers' replies are parsed by a short-lived child, *dhcp-client*, which runs as the user nobody, under a seccomp filter and without file
-system access.
 
 When a lease expires or its server revokes it, the daemon removes the address and its routes from the interface and keeps requesting the
 same address. Once a server leases that address again, the daemon restores the address and its routes, and the container does not need a
-restart. If the server only offers a different address, reattach the container. While the address is missing, *heddle check* and the
-daemon's log give the reason.
-
-Lease timers keep counting while the host is suspended, and ignore changes of the wall clock.
+restart. If the server only offers a different address, reattach the container.
 
 # KEYS
 
@@ -119,11 +106,7 @@ The option names are *host-name*, *user-class*, *vendor-class-identifier*, *dhcp
 	Longest interval between retransmissions. Default: 62s. The interval starts at half a second and doubles each time, up to this value or
 	*-timeout*, whichever is less.
 
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-These have a meaning of their own here:
+# ERROR CODES
 
 |[ *Code*
 :< *Meaning*
@@ -134,6 +117,4 @@ The daemon exits with 2 if an option is invalid.
 
 # SEE ALSO
 
-*heddle-host-local*(8), *heddle-static*(8), *heddle-macvlan*(8), *heddle-bridge*(8)
-
-_/usr/share/doc/heddle/upstream.md_, or _docs/upstream.md_ in the sources, lists the differences from the upstream plugin.
+*heddle*(8), *heddle-host-local*(8), *heddle-static*(8), *heddle-macvlan*(8), *heddle-bridge*(8)

@@ -26,8 +26,8 @@ An isolated network with anti-spoofing. Its containers accept only ICMP, and TCP
 # DESCRIPTION
 
 This is a chained plugin: list it after the plugin that creates the interface.
-The previous plugin's result is returned unchanged. The plugin reads the container's addresses from the result, and takes the result's first
-host interface as the bridge and the second as the container's bridge port, wherever the container's own interface is listed. If the result
+The previous plugin's result is returned unchanged.
+If the result
 has no host interface, as with macvlan, the plugin does nothing.
 
 The plugin accepts these forwarded packets:
@@ -37,36 +37,6 @@ The plugin accepts these forwarded packets:
 - connections to the container's published ports (see *heddle-portmap*(8))
 
 The key _unpublished_ controls new connections to ports that are not published. All other traffic is left to the host's other rules.
-
-*DEL* needs neither the namespace nor a previous result.
-
-*CHECK* verifies each nftables set element, and heddle's accept rule in the iptables FORWARD chain (see OTHER TOOLS' RULES).
-
-*GC* removes the elements of stale attachments.
-
-*STATUS* validates the config.
-
-# WHILE A CONTAINER IS ATTACHED OR DETACHED
-
-As a part of *heddle-bridge*(8) or *heddle-overlay*(8), the plugin installs its rules before the container's interface can carry traffic. DEL
-disables the container's bridge port before it removes the rules. On a bridge with STP, and with *heddle-ptp*(8), DEL sets the host's end of the
-veth pair down instead.
-
-From then until the interface is deleted, nothing that the container routes through it arrives. With several networks, that can include its
-DNS queries.
-
-A DEL that is killed therefore leaves the container cut off, and CHECK fails. The next DEL finishes the work. From a minute after the killed
-DEL, *heddle repair* can restore the rules instead. It enables the port only if that succeeds. The kernel also enables a disabled port, without
-the rules, if the container sets its interface down and up again.
-
-In these cases the interface works for a moment without the rules, and a connection that begins then can stay open:
-
-- ADD and DEL, if *firewall* is a separate plugin of a chain
-- ADD of *ptp*, and ADD if the part *tuning* changes the MAC address
-- with the IPAM *dhcp*: DEL, which needs the interface for its release, and link-local traffic while ADD waits for the lease
-
-That matters if a program runs in the container meanwhile, as with *heddle attach*. In the first two cases, the ADD of a host's first container
-on an overlay also lets the host's other networks into the whole overlay for that moment.
 
 # KEYS
 
@@ -124,12 +94,10 @@ on an overlay also lets the host's other networks into the whole overlay for tha
 
 *fastpath* (true, false or "force"; default false)
 	Save CPU time by letting established connections bypass the rules. Routed connections use a flowtable, and TCP between the network's
-	containers uses BPF programs. On a kernel without flowtables or BPF, those packets are forwarded as usual. The same holds for TCP
-	between containers if the program heddle-fastpath is not in the plugin directory; ADD then warns.
+	containers uses BPF programs.
 
-	With true, the fast path is off while anything else filters forwarded packets: another tool's chain, or one of your rules in the chain
-	_admin_. "force" keeps the fast path on despite other tools' chains, although NetworkPolicies and rules in _admin_ still turn the flowtable
-	off. Every ADD, GC and REPAIR on a network with this key checks again for such chains and rules, and so does *heddle-repair*(8).
+	"force" keeps the fast path on despite other tools' chains, although NetworkPolicies and rules in _admin_ still turn the flowtable
+	off.
 
 	"force" also sets two sysctls that relax conntrack's checks of TCP for the whole host. _/usr/share/doc/heddle/fastpath.md_ has these
 	sysctls, the other side effects, and the builds that lack heddle-fastpath.
@@ -143,8 +111,7 @@ on an overlay also lets the host's other networks into the whole overlay for tha
 
 *allowMode* ("enforce" or "audit", default "enforce")
 	With "audit", allow-lists only record what they would refuse. ACLS says which rules make an allow-list.
-	The program heddle-log keeps the record in both modes. If
-	it is not in the plugin directory, ADD warns, and the allow-lists apply without a log.
+	The program heddle-log keeps the record in both modes.
 
 *bindDNS* (boolean, default false)
 	Only release 2.8.0 needs this key. With or without it, queries to the network's _dnsServers_ leave by the listed interfaces, or fail, if *egress*
@@ -210,10 +177,8 @@ These ACLs are keyed on a container's addresses, and are installed just after it
 *heddle-bridge*(8) or *heddle-overlay*(8) also holds from the first packet and for any source address, and cuts the containers off after
 *nft flush ruleset*, but only while the bridge is the containers' gateway, was created by heddle, and has no VLANs and no ports of others.
 
-On a network with an _egress_ ACL, a Docker container cannot publish a port on _[::1]_, because that needs docker_gwbridge.
-
 A rule may have the key *to* in _egress_, or *from* in _ingress_, in place of *cidr*. Its value is "network", or the _WHERE_ of an entry in
-*heddle-network-create*(8). A list with such a rule is an allow-list: it behaves as that page and *heddle-allow-lists*(7) say, not as above. It works only in the object
+_/usr/share/doc/heddle/allow-lists.md_. A list with such a rule is an allow-list: it behaves as that page says, not as above. It works only in the object
 _firewall_ of those two plugins, and no other network can use the bridge.
 
 ```
@@ -232,109 +197,19 @@ restrict only the containers. They apply to the whole bridge with the iptables b
 A router on the bridge defeats the last two. Where the host is the only router, both prevent connections even if a container changes its address. With another
 MAC address, the container no longer reaches the host. The containers need distinct MAC addresses.
 
-With _br_netfilter_, heddle marks bridged packets from the network's subnet to a container's address, so that they pass a DROP policy. It does
-not on a network with both *isolate=false* and the gateway mode *nat-unprotected*.
+## Traffic shapers
 
-heddle also lets the replies to masqueraded connections from the bridge pass a DROP policy, again except on a network with both of those
-settings. That serves containers' floating addresses (see below), but includes the connections of the bridge's other machines. With any
-settings, all established packets from one interface to another can pass that policy for ten seconds after a container's connection has used
-that pair of interfaces. To block replies to the other machines, drop them in the chain _admin_; see YOUR OWN RULES.
-
-_blockRoutedExcept_ recognises a subnet behind a container by its route's next hop: an assigned address of the same family, or for IPv6 the
-link-local address that derives from the container's MAC. It does not close a subnet behind a floating address.
-
-heddle's own host-local skips the addresses of the host and of its routers on the bridge. It assigns a route's next hop only if the range has
-no other free address, and never that of a default route. A requested address is not checked.
-
-## Limits of the restrictions
-
-These limits apply only if the network shares its bridge with other machines. On such a bridge, heddle recognises packets from a container by their
-source MAC, and packets to a container by its assigned IP address. In a conflist, *--internal* is _internal_, and *icc=false* is "isolated".
-
-A _floating address_ is one that a container adds to its interface itself, as
-keepalived does. heddle has not assigned that address, and so mistakes it for the address of another machine on the bridge. The same applies to any
-subnet that is routed through a floating address.
-
-*--internal* and *icc=false* protect floating addresses too, by a _tag_ in the top byte of a packet's priority field. If one of these settings forbids a packet to reach
-the containers, the host tags that packet while routing it to the bridge. The bridge then drops a tagged packet at a container's port, whatever the destination address is.
-
-heddle does not block the following traffic:
-
-- If the network has neither *--internal* nor *icc=false*: Other networks can send packets to a floating address, or to a subnet that is
-  routed through a container's link-local address. The host drops the container's replies, so a connection works only in the three cases
-  after this list.
-- If the network has *--internal* or *icc=false*: The containers can reach the bridge's other machines. To block that traffic, give the
-  conflist an *egress* ACL, which needs br_netfilter.
-- If the network has *--internal* or *icc=false*: Routed packets reach a floating address if one of your rules erases the tag. Any rule that
-  sets the packet priority after heddle's forward chains does that, such as *CLASSIFY* in *POSTROUTING*. With such a rule, two containers
-  that both use floating addresses can connect to each other through the host, despite *icc=false*.
-- If the network has *--internal*, and its conflist uses DHCP or a separate *firewall* plugin: A running container can briefly send packets
-  to the outside while you attach or detach it.
-
-With neither setting, a client on another network can connect to a floating address in these cases:
-
-- The container replies through a router on the bridge.
-- The container changes its MAC address.
-- The client also uses a floating address, and is on a second bridge that has other machines.
-
-Conflists that share such a bridge do not inherit each other's restrictions, so write a restriction into each conflist that needs it. If
-their settings differ, "isolated" has these gaps:
-
-- The containers of a conflist without "isolated" can connect to the isolated containers.
-- With _br_netfilter_, "isolated" normally keeps the bridge's other machines from connecting to the containers. It no longer does once a
-  container has started from a conflist that lacks "isolated", but has "same-bridge", _internal_, or _unpublished_ "closed".
-- Without _br_netfilter_, all isolated containers can connect to each other's published ports once a container has started from a
-  conflist that has both "isolated" and _hairpin_.
-
-The last two gaps outlast that container. Run *heddle repair* after the last container of its conflist has gone.
-
-A traffic shaper (*tc*) keeps a packet's class in the priority field too, so the tag overwrites the class. *--internal* tags all packets that the host routes to the
-bridge from another interface. *icc=false* tags only the routed packets that containers have sent. With either setting, classify by address or by a masked firewall mark, and do not
-give the qdiscs of bridge ports the handles *7800:* to *7fff:*. A network with neither setting leaves the priority field alone.
-
-# YOUR OWN RULES
-
-Forwarded packets traverse the chain _admin_ in the table _inet heddle_ before any of heddle's own rules. Packets from or to a bridge with other
-machines traverse it twice. heddle creates the chain empty and never changes it:
-
-```
-nft add rule inet heddle admin ip saddr 10.74.0.0/24 ip daddr 192.0.2.0/24 drop
-```
+*--internal* and *icc=false* overwrite a packet's priority field, where *tc* keeps its class. With either setting, classify by address or by a masked firewall mark, and do not
+give the qdiscs of bridge ports the handles *7800:* to *7fff:*.
 
 # OTHER TOOLS' RULES
 
-Another tool can still drop a packet that heddle has accepted, for example through the DROP policy that Docker or ufw sets on FORWARD. heddle
-therefore marks accepted packets with 0x2000000. If the iptables FORWARD chain drops by default, through its policy or a final catch-all
-rule, ADD inserts this rule ahead of that drop:
-
-```
-iptables -A FORWARD -m mark --mark 0x2000000/0x2000000 -j ACCEPT
-```
-
-heddle's accept rule goes after all conditional rules, so DOCKER-USER and Kubernetes network policies also apply to heddle's containers. If
-more rules are appended later, the next ADD moves heddle's rule behind them. A chain has only one copy of heddle's rule, and DEL leaves it
-in place. If the rule is deleted, containers are cut off until the next ADD.
-
 A dockerd that starts later sets the policy DROP if forwarding has heddle's value 2. While it has that value, and _/usr/bin/dockerd_,
-_/usr/sbin/dockerd_ or _/var/lib/docker_ exists, ADD therefore adds the rule to FORWARD in advance. If that fails, ADD only warns.
-*Containers then bypass rules that you append to FORWARD*, until the next ADD or repair; the watcher repairs that at once. Rules that you
-insert always apply. *heddle restore-host* deletes the rule, and leaves the empty chain.
+_/usr/sbin/dockerd_ or _/var/lib/docker_ exists, ADD therefore adds the rule that accepts its mark to FORWARD in advance.
+*heddle restore-host* deletes the rule, and leaves the empty chain.
 
 Like any rule in FORWARD, this one turns off _fastpath_ true on all networks. A network with that value therefore does not add it in advance,
 and a later dockerd can cut that network off. To keep the fast path on a host that no longer uses Docker, remove those three paths and the rule.
-
-Docker 27 and earlier protect unpublished ports only by the policy, so heddle does not mark packets to Docker's bridges. Before dockerd starts,
-ADD reads their names from its database. A Docker network that you create later is open to heddle's containers until the next ADD or repair.
-
-If INPUT drops by default, ADD inserts the accept rule for the mark there too, for both IPv4 and IPv6. In INPUT, only the containers' DNS
-queries, pings and IPv6 neighbour discovery carry the mark, so all other ports of the host stay closed. If this rule cannot be added, ADD
-warns on standard error and the container still starts.
-
-The plugin cannot see the chains of iptables-legacy. On a host with iptables-legacy, add the accept rule by hand, with both *iptables* and
-*ip6tables*.
-
-NetBird's accept rule in heddle's chains lets its peers reach unpublished ports and bypass other protections. See "NetBird" in
-_/usr/share/doc/heddle/nftables.md_.
 
 # FIREWALLD
 
@@ -347,52 +222,17 @@ a source of _firewalldZone_ over D-Bus. It does so if:
 - "heddle" was changed in more than its interfaces, or "trusted" in more than its interfaces and sources;
 - a policy names "trusted" or "heddle";
 - a policy for forwarded packets names ANY and has a positive priority, so that traffic within a zone bypasses it;
-- another zone has a source that covers the container. A source counts as covering it unless it is an address, an address with a prefix
-  length, or a non-empty ipset of those.
+- another zone has a source that covers the container.
 
-With firewalld 2.0 to 2.4, each source makes the next start slower: 30 sources make about 9,000 rules. *heddle doctor* notes each network that
-needs sources, with the reason.
-
-The plugin records its sources in nftables. DEL and GC remove only the recorded sources. They are also removed from the permanent configuration
-if *firewall-cmd --runtime-to-permanent* has saved them there. Two containers with sources cannot have the same address, even on
+Two containers with sources cannot have the same address, even on
 different bridges.
 
-firewalld loses the sources when it reloads or restarts. CHECK reports those that its configuration now needs, and *heddle repair* adds them.
-*heddle repair --watch* does that after each reload. After a change to the runtime configuration alone, run *heddle repair*.
-
-With the backend "firewalld", ADD fails with code 50 if firewalld is not running. DEL works without firewalld. If the system bus does not respond
-within 3 s, or firewalld within 10 s, the call fails with code 11. For 30 s after such a timeout, further calls wait only 1 s.
-
-The D-Bus calls are made by the program *heddle-firewalld* in the plugin directory. No other backend runs that program. If it is
-missing, the default backend warns and uses only nftables, so firewalld may reject the container's traffic. ADD fails instead if the config
-has the backend "firewalld", or another _firewalldZone_ than "trusted".
-
-# REVERSE PATH FILTERS
-
-Services' ports and encrypted networks route by the packet mark; see "Reverse path filters and other programs' marks" in
-_/usr/share/doc/heddle/internals/kernel.md_. They work with
-*rp_filter*, with firewalld's defaults and with every loose reverse path filter. The following settings break some traffic, and *heddle doctor* notes
-each one that affects the host:
-
-- Your firewall has a strict reverse path filter, and the filter ignores the packet mark or runs in the wrong place. The right place is the
-  prerouting hook, at a priority from -150 to 10. Limit: a service's port reaches only the tasks on the host that the client contacts, and
-  an encrypted network can lose packets for some seconds when its keys change. What to do: make the filter use the packet mark, and run it
-  in prerouting at priority -150. With nftables, write *fib saddr . mark . iif oif missing drop*. With iptables, use *-m rpfilter
-  --validmark* in the table *mangle*. A loose rule works too, but relaxes the filter for the whole host.
-- A strict filter after DNAT (priority -100), such as firewalld's default for IPv6. Limit: published ports do not answer on a second uplink
-  that is selected by source address (*ip rule from*). What to do: move the filter to priority -150. With firewalld, set *IPv6_rpfilter* to
-  *loose* or *no*.
-- firewalld's *IPv6_rpfilter=strict-forward*. Limit: IPv6 clients of a service's port reach only the tasks on the host that they contact.
-  What to do: set it to *strict*.
-- firewalld's *StrictForwardPorts=yes*. Limit: firewalld rejects all connections to published ports and to services' VIPs, also from the
-  host and its containers. What to do: *firewall-cmd --add-forward-port* opens one container's port to outside clients. Services need
-  *StrictForwardPorts=no*, which opens all published ports.
+firewalld loses the sources when it reloads or restarts.
+*heddle repair --watch* adds them after each reload. After a change to the runtime configuration alone, run *heddle repair*.
 
 # BACKEND IPTABLES
 
-This backend writes the same rules as the upstream plugin. FORWARD jumps to CNI-FORWARD, which jumps to CNI-ADMIN first and then has two
-rules per address. The per-address rules carry the comment _name: "NETWORK" id: "CONTAINER-ID"_, which DEL and GC use to find them. Each ADD
-runs two programs per address family.
+This backend writes the same rules as the upstream plugin.
 
 An _ingressPolicy_ adds the chains CNI-ISOLATION-STAGE-1 and CNI-ISOLATION-STAGE-2. A bridge's rules in the isolation chains are never
 removed. These rules also drop connections from another isolated bridge to a published port. The policy "isolated" requires _br_netfilter_.
@@ -410,14 +250,9 @@ built into another plugin, as on heddle's own networks. A chain that you create 
 If *iptables* fails, as it does on a table _filter_ with native nftables rules, ADD fails only if the config names the chain. Otherwise it
 prints a warning, and CNI-ADMIN does not apply until you add the two jumps with *nft*(8).
 
-The jumps apply to all forwarded packets, and DEL leaves them in place. *heddle repair* restores them, except for one of its OLD CONTAINERS,
-or one that has lost its record, with nftables. heddle's accept rule for its mark never precedes a catch-all drop in the admin chain.
+The jumps apply to all forwarded packets, and DEL leaves them in place.
 
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-These have a meaning of their own here:
+# ERROR CODES
 
 |[ *Code*
 :< *Meaning*
@@ -428,6 +263,4 @@ These have a meaning of their own here:
 
 # SEE ALSO
 
-*heddle-bridge*(8), *heddle-portmap*(8), *nft*(8), _/usr/share/doc/heddle/nftables.md_
-
-_/usr/share/doc/heddle/upstream.md_, or _docs/upstream.md_ in the sources, lists the differences from the upstream plugin.
+*heddle*(8), *heddle-bridge*(8), *heddle-portmap*(8), *nft*(8), _/usr/share/doc/heddle/nftables.md_

@@ -22,65 +22,27 @@ kept lease 10.33.1.131 of home-network c2 eth0: its lease is less than a minute 
 # DESCRIPTION
 
 When an engine crashes or is killed, it never calls CNI DEL, so leases, rules and interfaces are left behind. *gc* finds these leftovers in
-libcni's cached results, the lease files, heddle's nftables tables, and the interfaces of the host and of every network namespace. *gc* then
-removes, in this order:
+libcni's cached results, the lease files, heddle's nftables tables, and the interfaces of the host and of every network namespace. *gc* then removes:
 
-. Attachments that are gone (see LIVENESS). *gc* runs DEL on their plugins, as *heddle detach* does. *gc* takes the list of plugins from
-  the cached result, or from the network if heddle, Podman or nerdctl created it. If neither source is available, *gc* directly deletes the
-  lease, the nftables elements, the *bandwidth* qdisc and the *tuning* backup.
+. Attachments that are gone.
 . State that heddle cannot trace to an attachment: that of third-party plugins, and of *dhcp*, *overlay* and some other heddle plugins.
-  *gc* runs CNI GC on these plugins with the list of attachments to keep. This step covers only networks that heddle, Podman or nerdctl created.
+  This step covers only networks that heddle, Podman or nerdctl created.
 . Bridges whose network no longer exists, with their allow-lists. A bridge is kept if it has ports, if you have stacked a VLAN or macvlan
   interface on it, or if you named it with com.docker.network.bridge.name.
 . Host access devices (*heddle-macvlan*(8)) whose network no longer exists, and that lead to no container.
 . Container rules that came back from a saved firewall configuration: iptables rules restored by *netfilter-persistent* or
   *iptables-restore*, and firewalld sources saved by *firewall-cmd --runtime-to-permanent*.
 . Kubernetes NetworkPolicy rules, once no network and no running pod uses *heddle-policy*(8).
-. The recorded lookups and the lease directory of a network that has neither a file nor an attachment. The directory is kept if it has a
-  lease, or if heddle's *host-local* has never used it.
-. What the watcher has not yet removed of a cluster network ("Removed networks" in *heddle-repair*(8)).
-
-The output does not list the last two. On a terminal, *gc* shows a progress bar.
-
-# LIVENESS
-
-*gc*, *repair*, *ps*, the plugins and netd all use the same rule to decide whether an attachment is in use. *repair* touches only
-attachments that are alive, and *gc* removes only those that are gone.
-
-The rule relies on owner tags: labels that heddle's plugins put on interfaces and nftables elements to identify the attachment.
-
-*alive*
-	An attachment is alive if an interface with its owner tag exists, on the host or in any namespace. An attachment is also alive if the path
-	in its cached result still refers to the namespace that was attached. heddle recognises that namespace by the attachment's interface, or by
-	the inode and namespace cookie that ADD recorded in _/run/cni/heddle.attached_. Linux before 5.14 has no namespace cookie, so on those
-	kernels heddle uses the inode number of the namespace's kernel rtnetlink socket instead.
-
-*gone*
-	An attachment without an interface is gone in three cases: its namespace path no longer refers to the original namespace, it dates from an
-	earlier boot, or it has no cached result.
-
-*unknown*
-	There is too little evidence to tell whether the attachment is alive. *gc* keeps the attachment and prints the reason.
-
-# WHAT IS KEPT
+. The recorded lookups and the lease directory of a network that has neither a file nor an attachment.
+. What the watcher has not yet removed of a cluster network.
 
 Podman, nerdctl, containerd and CRI-O write their results to the same cache as heddle, so *gc* also sees their attachments. cri-dockerd's
-results, in _/var/lib/cni/cache/results_, are only read. *gc* treats an
-attachment as unknown in these cases:
+results, in _/var/lib/cni/cache/results_, are only read. *gc* keeps a lease
+if heddle did not write it, and there is no cached result. Delete the lease file yourself once the container is gone.
 
-- The cached result names no namespace.
-- The namespace cannot be opened.
-- The namespace exists but lacks the attachment's interface, and there is no record of the ADD.
-- An interface without an owner tag has the attachment's address. Such an interface comes from a third-party plugin.
-- The lease is less than a minute old, so its ADD may still be running.
-- heddle did not write the lease, and there is no cached result. Delete the lease file yourself once the container is gone.
-- The directory of cached results does not exist, which suggests that *--cache-dir* is wrong.
-
-*gc* also keeps a live attachment that has no cached result, until its namespace is gone. An address reserved by *heddle lxc-config* is kept
-until you release it. While a network's file cannot be read, *gc* removes no bridge or host access device.
-
-An owner tag is truncated if the attachment's name is too long. If a live attachment's full name is recorded nowhere else, *gc* cannot build
-the list of valid attachments for CNI GC. *gc* then skips CNI GC for that network and exits with status 1.
+You and the engines can attach and detach containers while *gc* runs.
+Third-party plugins do not take heddle's locks. If such a plugin creates a network's interfaces, do not run *gc* while an engine is
+restarting a crashed container on that network.
 
 # AFTER A CRASH
 
@@ -118,19 +80,6 @@ systemctl enable --now heddle-gc.timer
 
 The timer runs *heddle gc --own* once the host has been up for 15 minutes, and then every hour. No installation enables it.
 *journalctl -u heddle-gc* shows what was removed. An engine's late DEL of a removed attachment still succeeds.
-
-# CONCURRENCY
-
-You and the engines can attach and detach containers while *gc* runs. Before it removes anything, *gc* takes the same per-container lock as
-heddle's plugins and checks the container again, so a container that has restarted in the meantime is kept.
-
-An ADD has to wait while *gc* cleans up the container being added. All ADDs have to wait while *gc* runs CNI GC, or removes bridges, saved
-rules and a network's files. After waiting 30 seconds, the ADD fails with CNI error 11 (try again later). *gc* starts the steps that block
-ADDs only when no ADD is running. While *gc* waits for that moment, new ADDs can still start. If ADDs keep running for 30 seconds, *gc*
-exits with status 1.
-
-Third-party plugins do not take heddle's locks. If such a plugin creates a network's interfaces, do not run *gc* while an engine is
-restarting a crashed container on that network.
 
 # OPTIONS
 

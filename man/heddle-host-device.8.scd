@@ -35,19 +35,10 @@ network has no IPv6, the container ignores router advertisements.
 
 While the interface is in the container, its alias records the owner and the original name. Any previous alias is lost.
 
-	h1:_hash_:_hash_ was ens3 for _network_ _container_ _interface_
-
-*DEL* moves the interface back to the host, restores its name and leaves it down. DEL needs no keys from the config, and it releases the
-addresses whether or not the namespace still exists. If another interface has taken the original name in the meantime, the interface
-returns under a different name, and DEL reports that once as an error.
+*DEL* moves the interface back to the host, restores its name and leaves it down.
 
 If the container's namespace is destroyed first, the kernel deletes a virtual interface, and returns a physical one to the initial namespace
 under the name that it had in the container. DEL or GC then restores the original name.
-
-*GC* also returns the interfaces of stale attachments from mounted namespaces. GC takes only physical interfaces and those whose peer or
-lower interface is on the host, because any other interface may have been created inside the container.
-
-The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD, DEL, CHECK, GC, STATUS and VERSION.
 
 # KEYS
 
@@ -70,22 +61,9 @@ one in this list is used.
 
 *ipam* (object)
 	The IPAM plugin and its configuration; see *heddle-host-local*(8) and *heddle-static*(8).
-	Without this key, or with an empty type, the container gets an interface but no address. The dhcp plugin is called while the interface is
-	in the container, on both ADD and DEL. Any other IPAM plugin is called before the interface moves.
+	Without this key, or with an empty type, the container gets an interface but no address.
 
-*dns* (object: nameservers, domain, search, options)
-	If any of its keys is set, the *dns* object replaces the DNS settings that IPAM returns.
-
-# ROUTES
-
-The plugin installs the routes that IPAM returns, including their _mtu_, _advmss_, _priority_, _table_ and _scope_. A route without a
-gateway uses the first gateway of its address family.
-
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-These have a meaning of their own here:
+# ERROR CODES
 
 |[ *Code*
 :< *Meaning*
@@ -94,4 +72,4 @@ These have a meaning of their own here:
 
 # SEE ALSO
 
-*heddle-macvlan*(8), *heddle-host-local*(8), *heddle-static*(8), *ip-link*(8)
+*heddle*(8), *heddle-macvlan*(8), *heddle-host-local*(8), *heddle-static*(8), *ip-link*(8)

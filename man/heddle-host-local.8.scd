@@ -52,7 +52,7 @@ address family. CNI 0.1.0 and 0.2.0 allow only one address per family.
 
 Addresses are allocated round robin, starting after the most recently allocated one. The network address, the broadcast address, the
 gateway and excluded addresses are never allocated. As in the upstream plugin, a requested address counts as the most recent one. However,
-an address that *heddle-podman*(8) or *heddle-users*(8) requests does not move the round-robin position, if heddle, Docker or Podman 5 created the network.
+an address that heddle's driver for Podman or *heddle-users*(8) requests does not move the round-robin position, if heddle, Docker or Podman 5 created the network.
 
 # KEYS
 
@@ -106,20 +106,12 @@ The runtime can pass these:
 
 *ADD* fails for an attachment that already has leases. Run DEL before you add the attachment again.
 
-*DEL* needs only _dataDir_ from the config. DEL looks up the leases of the addresses in prevResult. If there is no prevResult, or one of its
-addresses belongs to another attachment, DEL searches all leases. DEL never removes another attachment's lease.
-
-*CHECK* fails if an address in prevResult is not leased to the attachment.
-
 *GC* removes all of the network's leases except those of the attachments that the runtime lists as valid, and of those whose
 namespace still exists and whose interface or chained plugins are heddle's.
 
-*STATUS* fails with code 50 if leases cannot be written. STATUS does not fail for an exhausted range set, because containerd would
-report the node as not ready, and Kubernetes would evict its pods. Use *heddle doctor* to find exhausted sets. With the capability
+*STATUS* fails with code 50 if leases cannot be written.
+With the capability
 _ipRanges_, STATUS needs no range in the config.
-
-The error of an ADD in an exhausted set starts with upstream's words, "failed to allocate for range _N_: no IP addresses available in range
-set". It names *heddle gc* if it finds a lease of a container that is gone.
 
 # FILES
 
@@ -140,12 +132,8 @@ can use the same directory, even concurrently, so you can switch a host from one
 
 ## Lost and stale leases
 
-If leases are deleted while their containers are running, the next ADD restores them before it allocates an address. ADD finds the lost
-addresses in _/run/cni/heddle.attached_, where heddle's plugins record every ADD. That record does not cover containers attached by another
-project's plugin. *heddle
-doctor* reports the missing leases of containers that are not in the record, if their CNI results are cached.
-
-A crash can leave a lease that is empty or contains only NUL bytes. The plugin removes such a lease when it next reads the leases.
+If leases are deleted while their containers are running, the next ADD restores them before it allocates an address,
+unless another project's plugin has attached the container.
 
 Each lease has the extended attribute _user.heddle.boot_, which holds the machine ID and the boot ID. Whenever the plugin reads the leases,
 as the first ADD after a reboot does, it removes the leases from earlier boots of this machine. The plugin keeps leases without the
@@ -155,20 +143,7 @@ attribute, and leases on NFS, SMB, AFS, Ceph, 9p, GFS2 and OCFS2. To keep a leas
 setfattr -n user.heddle.boot -v keep /var/lib/cni/networks/home-network/10.33.1.130
 ```
 
-A container or a minimal system without systemd may have no _/etc/machine-id_. Its leases get no attribute, so those of containers that
-ended without a DEL survive a reboot, and can fill the range. *heddle gc* removes such a lease if its container has a cached result; delete
-the others yourself. Each network with an automatic IPv6 subnet also gets a random /48 there, instead of the host's. This command creates
-an ID, which applies to new leases and networks:
-
-```
-tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id
-```
-
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-These have a meaning of their own here:
+# ERROR CODES
 
 |[ *Code*
 :< *Meaning*
@@ -179,4 +154,4 @@ These have a meaning of their own here:
 
 # SEE ALSO
 
-*heddle-bridge*(8), *heddle-static*(8), *setfattr*(1)
+*heddle*(8), *heddle-bridge*(8), *heddle-static*(8), *setfattr*(1)

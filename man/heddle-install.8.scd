@@ -33,8 +33,7 @@ cni
 By default, *heddle install* changes nothing, and only shows the current and the required content of each file. *--write* applies the
 settings and *--undo* reverts them. Both options are idempotent.
 
-The engine is pointed at the first directory in *--cni-plugin-path* that contains heddle's _bridge_ plugin. If the engine accepts several
-plugin directories, the remaining directories of that path are listed after it. The engine's network directory is taken from
+The engine is pointed at the first directory in *--cni-plugin-path* that contains heddle's _bridge_ plugin. The engine's network directory is taken from
 *--cni-conf-dir*.
 
 A file that heddle creates starts with a checksum of its content. If you edit the file, the command reports this and no longer overwrites or
@@ -44,23 +43,8 @@ above the new line. *--undo* removes heddle's lines, restores the replaced ones,
 To see which engines you have configured, run *grep -rl '# heddle install' /etc* for the config files, *docker plugin ls* for the plugin
 *heddle:swarm*, and *incus profile list* for the profile *heddle*. Docker's *--drain* setting is in _/etc/docker/daemon.json_.
 
-# VERIFICATION
-
 If the engine would ignore or reject the new settings, *--write* fails and leaves the files as they were. The command never starts, reloads or
-restarts an engine. If it cannot query the engine, it writes the settings and says that they are unverified. That is always so with *--root*,
-and for CRI-O, LXC and dhcpcd.
-
-*containerd*
-	*containerd config dump* must accept the new file, and show heddle's directories and, with *--drain*, its runtime. containerd 1 shows
-	none of these while its CRI plugin is disabled.
-
-*Podman*
-	*podman info* must show the CNI backend (Podman 4) or heddle's driver and, with *--drain*, the wrapper. A Podman that has never run is not
-	queried, because it would create its storage.
-
-*Docker*
-	*--drain --write* fails if dockerd runs with *--default-runtime*, *--add-runtime* or another *--config-file*. Otherwise the setting is
-	unverified: look at *docker info* after the reload.
+restarts an engine. If it cannot query the engine, it writes the settings and says that they are unverified.
 
 # ENGINES
 
@@ -69,39 +53,20 @@ and for CRI-O, LXC and dhcpcd.
 	too, unless the user's own _containers.conf_ overrides it.
 
 	For Podman 4, the file selects the CNI backend and sets the plugin directories. If Podman was using netavark, the command also converts
-	netavark's _bridge_ networks to CNI, so that existing containers can still start. Both *--write* and *--undo* refuse to switch the backend
-	if a container is running on a network, or uses a network that the other backend would not have. The error names the container.
+	netavark's _bridge_ networks to CNI, so that existing containers can still start.
 
 	Podman 5 and later are built without CNI. For these versions, the file sets the directory of heddle's netavark plugin, which enables
-	*podman network create --driver heddle*. For Podman 6, this command and *heddle doctor* also read _containers.conf.d_, and
-	_containers.rootful.conf.d_ or _containers.rootless.conf.d_, in _/usr/share/containers_ and _/etc/containers_.
-
-	A Podman that is installed under its own prefix, such as conda-forge's, does not read _50-heddle.conf_, and stores its networks under that
-	prefix. The command prints the directory of those networks, which you can pass to *heddle --podman-conf-dir*.
+	*podman network create --driver heddle*.
 
 *containerd*
-	Sets the CRI plugin's _bin_dir_ (_bin_dirs_ since containerd 2.1) and _conf_dir_ in _/etc/containerd/config.toml_. Versions 1 to 4 of
-	containerd's config format are supported, and config.toml may be at most 1 MiB. _bin_dir_ is a single directory, so any third-party
+	Sets the CRI plugin's _bin_dir_ (_bin_dirs_ since containerd 2.1) and _conf_dir_ in _/etc/containerd/config.toml_. _bin_dir_ is a single directory, so any third-party
 	plugins that you use must be in that directory too.
 
-	In _bin_dirs_, your directories follow heddle's. containerd does not accept both keys, so a _bin_dir_ beside that list moves into it. If you
-	add a directory to heddle's line, *--write* keeps it, and *--undo* removes it with a warning.
-
 	In a file without _version_, such as that of Docker's package containerd.io, the right table depends on the installed containerd. Repeat
-	*--write* after you upgrade containerd. The command never adds _version_ to your settings.
-
-	The command edits config.toml itself, because in containerd 1 an imported file replaces all CRI settings. The command runs *containerd
-	config dump* to see whether one of your imported files overrides heddle's settings. If an imported file overrides them, *heddle install*
-	changes nothing, and tells you which lines to add to which file.
-
-	*nerdctl* and *ctr run --cni* do not read config.toml. Both tools look for plugins in _/opt/cni/bin_. If the directory does not
-	exist, make it a symlink to heddle's plugins; the command prints how.
+	*--write* after you upgrade containerd.
 
 *crio*
 	Writes the plugin and network directories to _/etc/crio/crio.conf.d/50-heddle.conf_.
-
-	Both Podman and CRI-O read their drop-in files in alphabetical order, and the last value of a key wins. If a later file overrides
-	heddle's settings, the command changes nothing, and tells you which line to add to that file.
 
 *docker*
 	Docker uses the driver *heddle-docker*(8) instead of CNI plugins, and needs no configuration to find it at
@@ -146,15 +111,16 @@ and for CRI-O, LXC and dhcpcd.
 
 *--swarm*
 	With *--engine docker*, manage the Docker plugin *heddle:swarm*, which lets Swarm services use the networks of a heddle cluster. dockerd
-	must be running. *--write* creates and enables the plugin. Run *--swarm --write* once on each Swarm host, and again after an upgrade that
-	changes the plugin. Running tasks are not interrupted. *--undo* removes the plugin, provided that no task on this host uses a cluster network.
+	must be running. *--write* creates and enables the plugin. Run *--swarm --write* once on each Swarm host. Unless you use the packages,
+	run it again after an upgrade that changes the plugin.
+	Running tasks are not interrupted. *--undo* removes the plugin, provided that no task on this host uses a cluster network.
 
 *--ipv6*
 	With *--engine docker*, give Docker's network _docker_gwbridge_ an IPv6 subnet. Containers that publish a port on _[::1]_ use that network
 	for their published ports and egress. dockerd must be running.
 
 	*--write* creates the network, with an IPv4 subnet from heddle's pools. If docker_gwbridge already exists without IPv6 and no container is running on it, the command recreates it
-	with the same options, labels and IPv4 subnet. If Docker cannot add IPv6, the command restores the former network and fails.
+	with the same options, labels and IPv4 subnet.
 	*--undo* removes the network, and docker_gwbridge is created again when a container needs it.
 
 *--drain*
@@ -179,17 +145,12 @@ containers the host reaches. *--write* starts _heddle-host-names.service_, and w
 _/etc/systemd/system/multi-user.target.d/50-heddle-host-names.conf_, which starts it at boot. *--undo* reverts both, and so does the removal
 of heddle.
 
-Without systemd-resolved, the command prints the lines for dnsmasq and unbound. Without systemd it changes nothing, and prints the command for
-your init system.
-
 The service runs *heddle-names --host* from the plugin directory. It answers only this host, at 169.254.53.51, UDP and TCP port 16, on the dummy
-or ifb interface _hv-host-names_. It refuses other domains, and answers unknown names with NXDOMAIN, also while no container runs. It registers
+or ifb interface _hv-host-names_. It registers
 _~heddle.internal_ with systemd-resolved on that interface, and edits none of the resolver's files.
 
 Internal networks are covered; macvlan networks and the engines' own are not. In _NETWORK_, *-* also stands for an underscore. An exact name
 comes first, and a form that fits several networks does not resolve.
-
-Containers and other machines may learn these names and addresses; see _/usr/share/doc/heddle/names.md_.
 
 # DRAINING ON STOP
 
@@ -199,7 +160,7 @@ balancer. The wrapper holds back the stop signal until the existing connections 
 timeout starts only after this wait. Just before the signal, UDP flows move to the service's other tasks, if it has any.
 
 Before SIGKILL, as from *docker rm -f* or *podman kill*, the wrapper also drains the task and moves its UDP flows, but waits for no connection.
-That delays the signal by at most a second, even if netd hangs. One container of a pod is killed without a drain.
+One container of a pod is killed without a drain.
 
 Stopping one container of a pod drains the whole pod. When a container of the pod starts, the pod
 gets connections again: after its next successful probe if the service has a health check, otherwise at once.
@@ -207,20 +168,18 @@ gets connections again: after its next successful probe if the service has a hea
 To change the 10-second limit, set an annotation: *podman run --annotation io.heddle.drain=60* waits up to 60 seconds, and _0_ disables the
 drain, also before SIGKILL. There is no wait for *kill* with any other signal, or for containers that belong to no service.
 
-The wrappers run the runc or crun in PATH. With Podman and containerd, the command warns if that replaces a program that you have configured, such as a GPU runtime;
-*--drain --undo* restores your setting. The command also warns if the engine has another default runtime, whose containers are not drained.
+The wrappers run the runc or crun in PATH.
 
 *Podman*
 	The setting is in _/etc/containers/containers.conf.d/50-heddle-drain.conf_. The setting also applies to containers that are already running.
 
 *Docker*
 	The setting is in _/etc/docker/daemon.json_. *--write* adds the runtime _heddle-runc_ and makes it the default. The file's other settings
-	stay, but the file is reformatted. The command refuses a default runtime other than runc.
+	stay, but the file is reformatted.
 	The setting applies only to containers that are created later.
 
 	Those containers start only while dockerd has a runtime named _heddle-runc_. *--drain --undo* therefore makes runc the default, and keeps
-	that name as an alias of runc, which works without heddle. Reload dockerd afterwards. The command removes its two keys only if dockerd runs
-	with another default runtime and no container has _heddle-runc_, so repeat it then. A file without other settings is removed too.
+	that name as an alias of runc, which works without heddle.
 
 	Removing the package or the archive also runs *--drain --undo*. Before the removal, stop the containers that were started through the wrapper.
 

@@ -40,10 +40,6 @@ macvlan interfaces at the same time.
 
 If the plugin has no *ipam* and follows another plugin in a chain, it uses the addresses from that plugin's result.
 
-The interface exists only in the container, and is the only interface in the result. ADD stores a tag that identifies the attachment (the
-owner tag) in the interface's alias, and DEL deletes only an interface with that tag. If the namespace is already gone, DEL just releases
-the addresses. GC searches all mounted network namespaces for the interfaces of stale attachments.
-
 # KEYS
 
 *master* (string)
@@ -65,18 +61,6 @@ the addresses. GC searches all mounted network namespaces for the interfaces of 
 	The IPAM plugin and its configuration; see *heddle-host-local*(8) and *heddle-static*(8).
 	Required unless prevResult contains addresses.
 
-*dns* (object: nameservers, domain, search, options)
-	If any of its keys is set, the *dns* object replaces the DNS settings that IPAM returns.
-
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-
-If the kernel lacks the driver for this type of interface, the error names the missing driver.
-
 # SEE ALSO
 
-*heddle-macvlan*(8), *heddle-vlan*(8), *ip-link*(8)
-
-_/usr/share/doc/heddle/upstream.md_, or _docs/upstream.md_ in the sources, lists the differences from the upstream plugin.
+*heddle*(8), *heddle-macvlan*(8), *heddle-vlan*(8), *ip-link*(8)

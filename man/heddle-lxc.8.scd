@@ -75,15 +75,7 @@ lxc.environment = HEDDLE_PUBLISH=8080:80 8443:443
 # INCUS AND LXD
 
 *heddle install --engine incus --write* creates a profile named _heddle_, with the hooks in its *raw.lxc*. Set HEDDLE_NETWORK and
-HEDDLE_PUBLISH as *environment.* keys of the container or of another profile:
-
-```
-incus launch IMAGE web --profile heddle --storage POOL \\
-	--config environment.HEDDLE_NETWORK=home-network --config environment.HEDDLE_PUBLISH=8080:80
-```
-
-Changes take effect at the container's next start. The profile names the interfaces _net0_, _net1_ and so on, to keep them away from the
-image's DHCP client on _eth0_.
+HEDDLE_PUBLISH as *environment.* keys of the container or of another profile.
 
 # LXC-CONFIG
 

@@ -37,14 +37,10 @@ addresses and routes, and sends three ARP probes within 90 ms (RFC 5227). If an 
 the address in use was explicitly requested, ADD fails with code 7. A device that answers ARP for every address, as the routers of hosting
 and cloud providers do, does not count as a conflict.
 
-ADD announces the new address to neighbours immediately. If the network has no IPv6, the container ignores router advertisements.
+If the network has no IPv6, the container ignores router advertisements.
 For SLAAC, set *net.ipv6.conf.IFNAME.accept_ra* to 1 with *heddle-tuning*(8).
 
-The result lists the container's interface. ADD stores a tag that identifies the attachment (the owner tag) in the interface's alias, and
-DEL deletes only an interface with that tag. If the namespace is already gone, DEL just releases the addresses. GC searches all mounted
-network namespaces for the interfaces of stale attachments. STATUS fails with code 50 if the master is missing or down.
-
-The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD, DEL, CHECK, GC, STATUS and VERSION.
+STATUS fails with code 50 if the master is missing or down.
 
 # KEYS
 
@@ -87,50 +83,25 @@ The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD
 
 *ipam* (object)
 	The IPAM plugin and its configuration; see *heddle-host-local*(8) and *heddle-static*(8).
-	Without this key, or with an empty type, the container gets an interface but no address. The dhcp plugin is called while the interface is
-	in the container, on both ADD and DEL.
+	Without this key, or with an empty type, the container gets an interface but no address.
 
 *tuning*, *portmap*, *firewall*, *bandwidth*, *dnsname*, *policy* (objects)
 	Run the chained plugin of that name inside this plugin's process; see PARTS in *heddle-bridge*(8).
 
-*dns* (object: nameservers, domain, search, options)
-	If any of its keys is set, the *dns* object replaces the DNS settings that IPAM returns.
-
-# ROUTES
-
-The plugin installs the routes that IPAM returns, including their _mtu_, _advmss_, _priority_, _table_ and _scope_. A route without a
-gateway uses the first gateway of its address family.
-
 # HOST ACCESS
 
-With *hostAccess*, the network's first ADD gives the host a macvlan of its own on the master, named hv-_ID_ after the network's ID. Each
-container's address gets a host route through the device, which DEL and GC remove. The master and the host's other routes do not change.
-If any of this fails, ADD prints a warning and succeeds.
+With *hostAccess*, the network's first ADD gives the host a macvlan of its own on the master, named hv-_ID_ after the network's ID.
 
 If one of the addresses is leased to a container, or another machine answers for it, host access is *withdrawn*: the device is deleted, and
-*heddle doctor* reports the holder. The LAN is probed when the device is created, and by each repair of the host. The next ADD or
-*heddle repair* that finds the addresses free creates the device again. *heddle repair --watch* tries that when the host's network state
-changes, at most once a minute.
+*heddle doctor* reports the holder. The next ADD or
+*heddle repair* that finds the addresses free creates the device again.
 
-The device has *arp_ignore* 1, *arp_announce* 2 and *accept_ra* 0. The chains hv-_ID_-in and hv-_ID_-forward of the nftables table *inet heddle*
-accept IP packets for its addresses only from the containers' addresses, and forward nothing from or to it. They do not detect a machine that
-forges a container's address. After a flush of the ruleset, the LAN reaches the addresses until the next repair.
-If _net.ipv4.conf.all.arp_ignore_ is above 1, it overrides the device's value, and containers cannot resolve the
-IPv4 address.
+If _net.ipv4.conf.all.arp_ignore_ is above 1, containers cannot resolve the device's IPv4 address.
 
-With *hostAccessForward*, two kinds of connections are forwarded: those from the containers that DNAT translates, and those to the containers
-from a bridge. The chain hv-_ID_-nat gives the latter the device's address as their source. A bridge's packet passes if
-*heddle-firewall*(8) has marked it, or if the bridge is called docker0, docker_gwbridge, podman_N_, or br- with 12 hex digits, as the engines'
-own are. A br- bridge that is newer than the filter passes after the next ADD or repair, which *heddle repair --watch* runs by itself.
-
-*heddle repair* restores all of this. The device stays when the last container leaves. It is deleted by the first repair or update after the key
+*heddle repair* restores the device, and its routes and rules. The device stays when the last container leaves. It is deleted by the first repair or update after the key
 is removed, by *heddle network rm*, and by *heddle restore-host*.
 
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-These have a meaning of their own here:
+# ERROR CODES
 
 |[ *Code*
 :< *Meaning*
@@ -139,4 +110,4 @@ These have a meaning of their own here:
 
 # SEE ALSO
 
-*heddle-bridge*(8), *heddle-host-local*(8), *heddle-static*(8), *ip-link*(8)
+*heddle*(8), *heddle-bridge*(8), *heddle-host-local*(8), *heddle-static*(8), *ip-link*(8)

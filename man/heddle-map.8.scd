@@ -2,11 +2,13 @@ heddle-map(8)
 
 # NAME
 
-heddle-map - show this host's container networks live in a browser
+heddle-map, heddle-links, heddle-graph - show this host's container networks live in a browser, as a list of connections, or as a diagram
 
 # SYNOPSIS
 
-*heddle* [_GLOBAL OPTIONS_] *map* [*--port* _PORT_]
+*heddle* [_GLOBAL OPTIONS_] *map* [*--port* _PORT_]++
+*heddle links* [*--all*] [*--json* | *--format* _FORMAT_]++
+*heddle graph* [*--all*] [*-o* _FILE_ | *--svg* _FILE_]
 
 # EXAMPLE
 
@@ -15,108 +17,69 @@ heddle-map - show this host's container networks live in a browser
 http://127.0.0.1:40513/#6a0c1f5be07d43b2a1c9de5f40718263
 Open this address in a browser of this machine; Ctrl-C ends it.
 From another machine, first: ssh -L 40513:127.0.0.1:40513 THIS-HOST
+# heddle links
+CLIENT        SERVER   PORT       CONNECTIONS   BYTES     STATUS
+shop          db       5432/tcp   4             2804301   open
+shop          search   9200/tcp   1             0         no answer
+192.0.2.17    shop     80/tcp     2             51200     open
+# heddle graph --svg networks.svg
 ```
 
-# DESCRIPTION
+# MAP
 
 *heddle map* prints a URL and serves a page there until you press Ctrl-C. The page updates automatically.
 
 It shows the containers on heddle's networks, and those on Docker's and rootful Podman's own networks, which are marked as such. heddle need
-not be installed for that: _bin/heddle_ of the static archive is enough. The page says so if it cannot show some containers: those of an
-engine that does not answer, those on a rootless engine's own networks, and those that use the host's network. While an engine is
-slow to answer, the page keeps its last answer, and says so. A container that has joined another's namespace, as in a pod, has no card: its
+not be installed for that: _bin/heddle_ of the static archive is enough. A container that has joined another's namespace, as in a pod, has no card: its
 connections appear as those of the other.
 
-## Reading the map
-
-Each network is a coloured box with its subnets, its allow-lists and its Compose project. It is labelled if it is internal or encrypted. A
-container has a card in each of its networks, with its address and published ports. This host has a card on the networks where it talks to
-a container, and _Outside_ stands for all other machines. The legend is at the bottom of the page.
-
-An arrow points from the client of a connection to its server. For a connection to a published port of this host, the arrow points to the
-container behind that port. An arrow is animated while data flows, red if the connection is refused or gets no reply, and grey if an
-allow-list blocks it. It is pale if no connection is open and fewer than six have closed in the last minute.
-An incomplete handshake is not drawn, until it is retransmitted or two refreshes within 10 seconds
-see it; then it is red. Connections are read from the sockets in the containers' namespaces. UDP appears only for connected sockets, and is
-not animated. Its arrow does not prove that datagrams arrive: select the connection to test that.
-
-The header counts the open connections and those that have closed in the last minute. It finds closed ones by their sockets in TIME_WAIT,
-so it misses those that were reset, or that a machine outside closed first.
-
-## Problems
+Press _/_ to search by name, alias, Compose project, network, host, ID, address or port. Enter selects the first match, or the one with exactly that name.
+Escape clears the search and the selection. To test a published port, select _Outside_ and then the container.
 
 The list beside the map has these problems, with their causes and suggested fixes where they are known:
 
 - connections that are refused or get no reply; *heddle-why*(8) runs for the first ten, and for any other that you select;
-- containers that keep restarting, and crashed services of a Compose project that still runs, with the exit status and the command for the log;
+- containers that have crashed or keep restarting;
 - published ports without a listener;
 - leftovers of removed containers;
 - services with a task that is not ready, and cluster hosts that do not respond;
 - the errors and warnings of *heddle-doctor*(8), which runs about once a minute.
 
-Below them are doctor's notes, and whatever the map cannot see. The heading is green only if the page's data is fresh and complete.
-If the server stops, or does not respond for 10 seconds, the page turns grey and shows the time of its data.
-
-A service has crashed if it failed to start, ran out of memory, or exited with a status other than 0, 137 (SIGKILL) or 143 (SIGTERM). A program
-that exits with 1 when you stop it is therefore listed until you start or remove its container. A container that has restarted at least
-twice, and last within a minute, is only a note while it listens on a port.
+Connections and name lookups that an allow-list refuses are no problems. They are listed under _Blocked by your lists_; select one to see the command that
+would allow it.
 
 A failing connection leaves the list within seconds after it succeeds, its server begins to listen, or one of its containers stops or
 restarts. Otherwise a refusal stays for a minute, as when a running client changes to another port.
 
-Connections that an allow-list refuses are no problems. They are listed under _Blocked by your lists_; select one to see the command that
-would allow it.
-
-## Searching
-
-Press _/_ to search by name, alias, Compose project, network, host, ID, address or port. The page hides the containers that do not match all
-words, and counts the others. Enter selects the first match, or the one with exactly that name. Escape clears the search and the selection.
-
-The switch _Only problems_ hides the containers and connections that no problem involves.
-
-The URL's query holds the search, the switch and the selection, so a reload keeps them.
-
-## Testing a connection
-
-Select a container, by a click or with Tab and Enter, to see its other names (such as its Compose service), its engine's ID, networks, ports
-and connections. Then select a second container, or one of the connections, to test whether the client can reach the server. If the test
-fails, the page shows the cause. You can pick a port that the server listens on, or enter another port. To test a published port, select
-_Outside_ and then the container.
-
-## Clusters
-
-Containers of other hosts appear in one box per host. The containers of a host that does not respond stay on the map, marked as unreachable. A
-service is a bar above the hosts' boxes, with its VIP, its published ports and the number of its tasks that are ready. Arrows lead from its
-clients to the bar, and from there to its tasks.
-
-Only connections that begin or end on this host are shown, because netd on the other hosts is not allowed to enter containers' namespaces.
-To see the connections between two other hosts, run the map on either of them. The page also cannot see which ports a remote container
-listens on. For a remote container, the page offers the ports that it knows from connections and services. If it knows none, it asks you to
-enter a port.
+A container that has left keeps its card for a minute, and longer while its clients fail. One that was stopped or removed on purpose is no problem. A crash
+is listed for five minutes, and that of a Compose service while its project runs, unless you start or remove the container.
 
 ## Limits
 
-The map cannot see failed name lookups, because no connection follows them. A client that uses a wrong name, or the name of a container on
+The map cannot see other failed name lookups, because no connection follows them. A client that uses a wrong name, or the name of a container on
 another network, therefore leaves the map green: ask *heddle-why*(8). The map also misses refusals from before the page was opened.
+Of one client it lists at most 32 refusals, and 32 more by allow-lists.
 
-The page pauses for 2 seconds between refreshes, or up to 10 with many containers, to use about a tenth of one CPU at most. With more than 200
-containers, the page refreshes the visible networks each time and the others in rotation.
+To use at most 5 % of a CPU, the map reads a busy host's networks in rotation, so their arrows may be a minute old. Refusals do not wait for that.
 
-Failing connections are always drawn. In a network with more than 24 containers or 40 arrows, the others appear when you point at a container
-or select it. So do those between networks, if the map has more than 150 arrows.
+UDP appears only for connected sockets. Its arrow does not prove that datagrams arrive: select the connection to test that.
 
-Without root, the page shows the containers that *heddle ps* lists for that user. An unprivileged *heddle map* cannot enter the containers'
-namespaces, so the page shows a notice instead of connections. It lists no crashes.
+The counts of closed connections miss those that were reset, or that a machine outside closed first.
 
-# SECURITY
+Only connections that begin or end on this host are shown. To see the connections between two other hosts, run the map on either of them.
 
-The page changes nothing. The page's connection tests send probes, as *heddle why* and *heddle doctor* do. Their trace rules and
+Without root, the page shows the containers that *heddle ps* lists for that user. It lists no crashes.
+
+## Security
+
+The page changes nothing. While one is open, the server captures the packets that refuse a connection.
+The page's connection tests send probes, as *heddle why* and *heddle doctor* do. Their trace rules and
 interfaces end with the test. The kernel may load modules for them and for doctor's checks, such as nf_tables and macvlan, which stay loaded.
 
 The server listens only on 127.0.0.1. Every request for data needs the key that follows the _#_ in the URL. Each run of *heddle map*
 generates a new key. Keep the URL private: it reveals whatever *heddle ps* shows to the user who started the command.
 
-# OPTIONS
+## Options
 
 *--port* _PORT_
 	Listen on this port of 127.0.0.1, so that the same *ssh -L* serves every run. The key still changes. The default, 0, takes a free port.
@@ -124,10 +87,69 @@ generates a new key. Keep the URL private: it reveals whatever *heddle ps* shows
 *--json*
 	Print the URL as JSON: _{"Url": "http://…"}_.
 
+# LINKS
+
+Each row sums up the connections from one client to one port of a server. Containers and services are shown by name, and other peers by
+address. A connection to a port published on this host is listed with the container and container port that it is forwarded to.
+
+If a container has more than 1,000 rows, the excess rows are merged into one row with the peer address 0.0.0.0.
+
+_STATUS_ is one of:
+
+- *open*: at least one connection is open.
+- *no answer*: the client is retransmitting because it got no reply, or its handshake is still incomplete half a second later. Run
+  *heddle why* _CLIENT_ _SERVER_*:*_PORT_ to find the cause.
+- *ended*: the last connection closed within the past minute.
+
+netd's health checks are not listed. They look like any short connection from this host to the checked port of a task, so such a connection
+appears only while it is open, after its second segment of data or five idle seconds.
+
+_BYTES_ is the traffic of the open connections in both directions. Bytes are not counted for UDP.
+
+The command reads the sockets in each container's network namespace, so it requires root. A UDP flow appears only if the client uses a
+connected socket. Refused connections end too quickly to be listed; use *heddle map* to see them.
+
+## Options
+
+*--all*
+	Also list the connections of the containers on Docker's and rootful Podman's own networks. See *--all* in *heddle-ps*(8).
+
+*--format* _FORMAT_
+	*json*, *table TEMPLATE*, or a Go template (see FORMATS in *heddle-network*(8)). The fields are _Client_, _ClientAddress_, _Server_,
+	_ServerAddress_, _Port_, _Connections_, _Ended_, _Bytes_ and _Status_. _Ended_ counts the connections that closed in the past minute.
+
+*--json*
+	Print a JSON array of objects with the fields that are listed under *--format*. Numeric fields are JSON numbers.
+
+# GRAPH
+
+A dashed outline marks a container that is gone but has left stale state behind.
+
+The diagram includes networks created by Podman, nerdctl and other tools. Predefined networks appear only if they have containers.
+
+If you give no options and stdout is not a terminal, the command writes Graphviz DOT source to stdout. The output is deterministic, so you can
+compare two runs with *diff*(1).
+
+## Options
+
+*--all*
+	Also draw Docker's and rootful Podman's own networks that have running containers. See *--all* in *heddle-ps*(8). With *--json*, such a
+	network has the member _Engine_, and a network with an allow-list has _AllowLists_ with _Mode_, _Egress_ and _Ingress_.
+
+*-o*, *--output* _FILE_
+	Write to _FILE_, in the format that its extension selects. _.dot_ and _.gv_ give DOT source. _.svg_, _.png_ and _.pdf_ give an image,
+	and require *dot* from Graphviz.
+
+*--svg* _FILE_
+	Write an SVG image, whatever the extension of _FILE_.
+
+*--json*
+	Print the data behind the diagram, in the format of *heddle network inspect -v*.
+
 # EXIT STATUS
 
-1 on failure, 125 for a usage error. Ctrl-C terminates the command with SIGINT.
+0 on success; 1 on failure, for example if *dot* is not installed; 125 on a usage error. Ctrl-C terminates *heddle map* with SIGINT.
 
 # SEE ALSO
 
-*heddle*(8), *heddle-links*(8), *heddle-ps*(8), *heddle-why*(8), *heddle-doctor*(8), *heddle-graph*(8), *ss*(8)
+*heddle*(8), *heddle-ps*(8), *heddle-why*(8), *heddle-doctor*(8), *heddle-network*(8), *dot*(1), *ss*(8)

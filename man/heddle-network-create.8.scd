@@ -10,32 +10,25 @@ heddle-network-create - create a container network
 
 # DESCRIPTION
 
-Creates a network and prints its ID. The network is also registered with Docker and Podman 5 under the same name. If an engine already has a
-different network with that name, the engine's network stays unchanged, and the command reports the conflict.
-
-For a cluster network, the command waits up to five seconds for the other nodes. It warns if one of them has another network of that name, or an
-outdated entry in Docker that containers still refer to. The exit status stays 0, and *heddle doctor* on that node says what to do.
+Creates a network and prints its ID. The network is also registered with Docker and Podman 5 under the same name.
 
 *heddle-network*(8) describes the drivers, the valid names, the files, and the differences from Docker.
 
 # OPTIONS
 
-Options marked with + may be repeated. Boolean options accept a value, as in *--ipv6=false*. Invalid options are rejected with Docker's error
-messages, and all subnet errors are reported together.
+Options marked with + may be repeated. Boolean options accept a value, as in *--ipv6=false*.
 
 *-d*, *--driver* _DRIVER_
 	*bridge* (the default), *macvlan* or *overlay*.
 
 *--subnet* _CIDR_ +
 	The network's subnet. A bridge network can have one subnet per address family. 0.0.0.0/LENGTH or ::/LENGTH requests any free subnet of that
-	size. A bridge network's subnet is refused if it overlaps one of the host's LANs, or contains the host's router or DNS server. This check
-	is skipped if the network adopts an existing bridge, or if you give *--force*. The driver for Docker also accepts such a
-	subnet. If the gateway is then the address of the host's router, *the host takes that address* and loses its router. heddle warns
-	of that, and so does *heddle doctor*.
+	size.
+	The driver for Docker also accepts a subnet that needs *--force*.
 
 	Without this option, heddle picks the first free /20 in 10.48.0.0/12 or 172.16.0.0/16, and after that the first free /24 in
-	10.16.0.0/12. A subnet is free if it overlaps no other network and none of the host's routes, addresses or DNS servers. Docker and
-	Podman do not allocate from these pools by default. With *--ipv6*, heddle also picks the first free /64 of a unique local /48 that it
+	10.16.0.0/12.
+	With *--ipv6*, heddle also picks the first free /64 of a unique local /48 that it
 	derives from the machine ID; without one, each network gets a random /48. To use other pools, list them in _/etc/heddle/pools_.
 
 	A *macvlan* network without a subnet gets its addresses from the LAN's DHCP server (*heddle-dhcp*(8)).
@@ -45,10 +38,9 @@ messages, and all subnet errors are reported together.
 
 *--ip-range* _CIDR_ +
 	Allocate container addresses from this part of the subnet. A container can still request any other address in the subnet.
-	On an *overlay*, each host takes one address of the range, and IPv6 has a limit: see ADDRESSES in *heddle-overlay*(8).
 
 	Several *macvlan* networks can share a LAN's subnet if each has its own range and the ranges do not overlap. These networks keep separate leases,
-	so do not request an address from another network's range.
+	so do not request an address from another network's range. On an *overlay*, each host takes one address of the range.
 
 *--gateway* _IP_ +
 	The gateway address. Default: the lowest free address of *--ip-range* or, without a range, of the subnet. For a *macvlan* network, the
@@ -59,22 +51,17 @@ messages, and all subnet errors are reported together.
 	their default gateway instead of the bridge; they still reach heddle's DNS server through the bridge. An *overlay* network only reserves
 	the address, because no machine on it could have it.
 
-	Each range, gateway and auxiliary address is assigned to the subnet that contains it, so the order of these options does not matter.
-
 *--ipv4*, *--ipv6*
 	Enable an address family. By default IPv4 is on and IPv6 is off. Subnets of a disabled family are ignored with a warning.
 
 *--internal*
 	Block traffic to and from the outside. Containers get no default route and no masquerading, and forwarded packets are dropped
 	(_internal_ in *heddle-firewall*(8)). The host and the containers can still reach each other, and a service's published ports still
-	work (*heddle-service*(8)). So can those of rootless containers (*heddle-users*(8)). On a bridge that has other machines, containers still reach those, and the outside through a router among
-	them; the command then warns.
+	work (*heddle-service*(8)). So can those of rootless containers (*heddle-users*(8)).
 
 *--dns*, *--disable-dns*
-	Enable or disable DNS, which lets containers resolve each other by name, alias and short ID (*heddle-dnsname*(8)). *heddle names* lists
-	the names. DNS is on by default for *overlay* networks, and for *bridge* networks on which this host is the containers' gateway.
-
-	Engines add the DNS server to the container's _resolv.conf_. For an *ip netns* namespace, use *heddle attach --resolv-conf*.
+	Enable or disable DNS, which lets containers resolve each other by name, alias and short ID (*heddle-dnsname*(8)).
+	DNS is on by default for *overlay* networks, and for *bridge* networks on which this host is the containers' gateway.
 
 *--dns-servers* _IP_,...
 	Forward the containers' queries for outside names to these servers, up to eight, and never to the host's. The flag may be repeated, and
@@ -82,17 +69,12 @@ messages, and all subnet errors are reported together.
 
 *--allow-egress* _LIST_
 	Allow the containers to connect only to these destinations, and to each other. The flag may be repeated, and sets the driver option
-	*allow-egress*. _LIST_ is *none*, *all* for no allow-list, or up to 256 entries _WHERE_[:_PORT_[-_PORT_]][/_PROTOCOL_] with commas between them.
-	_WHERE_ is an address, a CIDR, *except=*_CIDR_, *internet*, *lan*, *host*, *dev=*_INTERFACE_, *dns*, or one of up to 128 names, which may
-	begin with a wildcard label. A name opens only its addresses on the internet; *lan=*_NAME_, without a wildcard, opens those on the LAN.
-	_PROTOCOL_ is *tcp*, the default with a port, *udp*, *sctp* or *icmp*. White space also separates entries,
-	and a word that begins with *#* starts a comment up to the end of the line. See *heddle-allow-lists*(7).
+	*allow-egress*. _LIST_ is *none*, *all* for no allow-list, or entries _WHERE_[:_PORT_[-_PORT_]][/_PROTOCOL_] with commas between them.
+	"Entries" in _/usr/share/doc/heddle/allow-lists.md_ has the syntax.
 
 *--allow-ingress* _LIST_
-	Allow only these clients to connect, besides this host and the network's containers. _WHERE_ is an address, a CIDR, *except=*_CIDR_,
-	*dev=*_INTERFACE_ or *any*, and _PORT_ is the published port. The allow-list opens no unpublished port. *dev=* matches what arrives by that
-	interface, which need not exist yet; only a local network can have it. *lan* and *host* are not valid here: to allow your LAN, list
-	its subnet. With *none*, published ports still answer this host.
+	Allow only these clients to connect, besides this host and the network's containers. The allow-list opens no unpublished port.
+	With *none*, published ports still answer this host.
 
 *--attachable*
 	Has no effect, because any container may attach to any network. The value is stored, and *inspect* shows it.
@@ -100,9 +82,8 @@ messages, and all subnet errors are reported together.
 *--scope* _SCOPE_
 	*local* (the default): the network exists only on this host.
 
-	*global*: every cluster node has its own separate network with these settings. *netd*(8) creates the network on each node. If your hosts do not
-	run netd, run *heddle network create* on each of them. Without a running netd, the command warns that the network exists only on this
-	host; netd does not distribute it later.
+	*global*: every cluster node has its own separate network with these settings. *netd*(8) creates the network on each node. It does not
+	distribute a network that you create while it is not running.
 
 	*swarm*: a single overlay network, managed by netd, spans all nodes. *--driver overlay* and *--scope swarm* imply each other.
 
@@ -110,8 +91,7 @@ messages, and all subnet errors are reported together.
 	Set a driver option. See DRIVER OPTIONS.
 
 *--label* _KEY=VALUE_ +
-	Set a label, which *--filter* can match. Podman also shows it. When Podman creates a network, the label *heddle.opt.*_OPTION_ gives
-	that driver option; this command does not read it.
+	Set a label, which *--filter* can match. Podman also shows it.
 
 *--config-only*
 	Create a config-only network: a template for *--config-from* that containers cannot join. It is stored in _/var/lib/heddle/networks_.
@@ -124,7 +104,7 @@ messages, and all subnet errors are reported together.
 	Only *default* and its synonym *host-local* are accepted.
 
 *--ipam-opt*, *--ingress*
-	Refused. host-local has no options, and ingress networks are specific to Docker Swarm.
+	Refused.
 
 # DRIVER OPTIONS
 
@@ -146,10 +126,9 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 
 *icc-except* (local bridge; an IPv4 address, an IPv6 address, or both with a comma between them; default not set)
 	With *icc=false*, exempt the container that is given this fixed address, such as a reverse proxy. It and the other containers reach each
-	other in both families. The network needs a bridge that heddle creates, without *vlan*.
+	other in both families.
 
-	The address must be outside *--ip-range*; heddle refuses any other. Docker's own IPAM reveals its range too late for that, so no container
-	is then exempt, and *heddle doctor* warns.
+	The address must be outside *--ip-range*.
 
 	All containers of the network get anti-spoofing, as with _spoofchk_ in *heddle-firewall*(8). If the option is removed, a running
 	container keeps that until it restarts.
@@ -159,8 +138,7 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 
 *isolate* (boolean or *strict*, default true)
 	Block traffic between this network and other isolated networks, except to published ports. *strict* extends the blocking to heddle networks
-	that have *isolate=false*. A network with *icc=false* is always isolated, like Docker's bridge: there *isolate=false* has no effect
-	until an update sets *icc=true*.
+	that have *isolate=false*.
 
 *com.docker.network.bridge.enable_ip_masquerade*, *ip-masq* (boolean, default true)
 	Masquerade outbound traffic. On a bridge network masquerading also covers addresses in the subnet that a container adds itself, such as a
@@ -170,7 +148,7 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	network, it replies there and bypasses the NAT: UDP fails, and TCP may. Connect to the server's name or address instead.
 
 	An overlay without masquerading needs a route to it through some node. A machine that uses the route reaches all UDP ports of
-	the containers on other nodes, published or not. *create*, *update* and *heddle doctor* say so. See WITHOUT MASQUERADING in *heddle-overlay*(8).
+	the containers on other nodes, published or not.
 
 *block-unpublished-tcp* (overlay; boolean, default false)
 	Close the unpublished TCP ports also on nodes whose *netd.conf*(5) lists the network as _unguarded_, and on nodes with 2.8.0.
@@ -189,20 +167,17 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 *com.docker.network.bridge.gateway_mode_ipv4*, *com.docker.network.bridge.gateway_mode_ipv6*, *gateway_mode* (default nat)
 	*nat*: other hosts can reach only published ports, at the host's address.
 
-	*routed*: outbound traffic is not masqueraded, and published ports are also open at the container's own address. With _-p 8080:80_, a
-	client can connect to port 8080 of the host or, if it has a route, to port 80 of the container.
+	*routed*: outbound traffic is not masqueraded, and published ports are also open at the container's own address.
 
 	*nat-unprotected*: like *nat*, but hosts with a route to the subnet can reach all container ports.
 
 	*isolated*: the bridge has no address, so even the host cannot reach the containers. Requires *--internal*.
 
-	*nat* and *routed* can be set per address family. *nat-unprotected* and *isolated* apply to both families. A *routed* network that an earlier
-	release created has all ports open; see "What stays open" in _/usr/share/doc/heddle/upgrade.md_.
+	*nat* and *routed* can be set per address family. *nat-unprotected* and *isolated* apply to both families.
 
 *com.docker.network.bridge.host_binding_ipv4*, *host_binding_ipv4* (address, default all host addresses)
 	The default host address for published ports, for containers of every engine. Despite the name, the value can be an IPv6 address. 0.0.0.0
 	is the same as no value: all addresses of both families, unless dockerd has a default address (*heddle-docker*(8)).
-	CRI-O is the exception: it publishes a pod's _hostPort_ with its own rules, at all addresses unless the pod gives a _hostIP_.
 
 *relay* (bridge and overlay; off, auto or force; default not set)
 	Controls the userspace relay heddle-ports. The relay serves clients that cannot reach a published port through DNAT, such as IPv6 clients
@@ -224,8 +199,7 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	See *--dns-servers*. The network must have DNS.
 
 *allow-egress*, *allow-ingress* (bridge and overlay; an allow-list, default all)
-	See *--allow-egress* and *--allow-ingress*. The network needs a bridge that heddle creates, with a gateway address and without *vlan*.
-	Without DNS, an egress allow-list must have *dns* or *internet*, and no names.
+	See *--allow-egress* and *--allow-ingress*.
 
 *allow-mode* (bridge and overlay; enforce or audit, default enforce)
 	With *audit* the allow-lists block nothing. In both modes, *inspect* shows the member _AllowLists_: _Mode_, _Egress_ and _Ingress_; _Refused_,
@@ -233,11 +207,9 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	_Protocol_ and the _Entry_ that would allow it; and _SuggestedEgress_ and _SuggestedIngress_, the allow-lists with those entries added.
 	A connection to a listed name whose address has expired has _Expired_ set to true, and no entry.
 	One that an *except=* entry refuses, before or after the DNAT of a published port, has that entry as _Exception_.
-	_Incomplete_ has the reasons why the suggested allow-lists are cut short, which are also printed as warnings. In audit mode, a cluster
-	network always has one: the suggestions cover only this host. All this is read from the
-	network's log (see LOG in *heddle-allow-lists*(7)), from the time when the network got its allow-lists or last entered audit mode. Where there is no log, the kernel keeps
+	_Incomplete_ has the reasons why the suggested allow-lists are cut short. All this is read from the
+	network's log (see LOG in *heddle-network*(8)), from the time when the network got its allow-lists or last entered audit mode. Where there is no log, the kernel keeps
 	up to 1,024 TCP and UDP connections per direction and family, for a day or until a flush, and _Container_ is whichever has the address now.
-	Without an allow-list, *audit* records nothing, and gets a warning.
 
 *fastpath* (bridge and overlay; true, false or force, default false)
 	Let established connections bypass the bridge and the firewall rules (_fastpath_ in *heddle-firewall*(8)). A cluster network does not
@@ -248,12 +220,10 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	lan1 and so on. Other engines choose their own interface names.
 
 *ports* (bridge and overlay; *docker* or *heddle*, default docker)
-	Selects who allocates the published ports of Docker containers. heddle forwards the traffic with either value. With *docker*, the ports appear
-	in *docker port*, but a container that publishes ports gets an unused second interface on docker_gwbridge. That interface is down.
-	On a network with _host_binding_ipv4_, heddle allocates ports with a fixed number unless you give *docker* explicitly.
+	Selects who allocates the published ports of Docker containers.
 
 *list_exposed* (all drivers; true, false or auto, default auto)
-	Whether Docker lists the ports that a container exposes but does not publish. Such a container then gets the unused interface, too. *auto*
+	Whether Docker lists the ports that a container exposes but does not publish. Such a container then gets a spare interface (*heddle-docker*(8)). *auto*
 	lists them while a container on the network has a Traefik label but no port label, unless *ports* is *heddle*. Give all of a
 	container's networks the same value.
 
@@ -267,18 +237,13 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	Requires a kernel with CONFIG_BRIDGE_VLAN_FILTERING.
 
 *encrypted*, *secure* (overlay; boolean, default false)
-	Encrypt container traffic between hosts with WireGuard. *-o encrypted* needs no value. Every host needs WireGuard in the kernel or
-	wireguard-go, and must accept UDP ports 51840 and 51841. The setting cannot be changed after the network is created.
+	Encrypt container traffic between hosts with WireGuard. *-o encrypted* needs no value.
 
 *com.docker.network.driver.overlay.vxlanid_list*, *vni* (overlay; 1 to 16777215, default a free one)
 	The VXLAN network identifier (VNI).
 
 *multicast* (overlay; boolean, default false)
 	Replicate the containers' broadcast and multicast traffic to every host.
-
-	By default, an overlay carries no multicast or broadcast packets between hosts. If your software finds its peers by a multicast group, by mDNS or by
-	broadcast, create the network with *-o multicast=true*. Each such packet is then copied to every host of the network. *network update* cannot change
-	the option.
 
 *pin* (overlay; boolean, default true)
 	Enable anti-spoofing: a container can send only from its own MAC and IP addresses.
@@ -296,24 +261,17 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 *host-access* (macvlan with scope local; _ADDRESS_[,_ADDRESS6_], default none)
 	Let this host and the network's containers reach each other. Give an unused address of the subnet for each family that needs it. IPAM
 	reserves these addresses, and containers reach the host only at them. *Containers can then reach every service of the host* that listens
-	on all addresses, unless the host's firewall blocks it. The LAN cannot use the addresses, and without *host-access-forward* nothing is
-	forwarded through them, so they lead to no published port. See HOST ACCESS in *heddle-macvlan*(8).
+	on all addresses, unless the host's firewall blocks it.
 
 	Suppose that the parent is on another LAN or VLAN than the host, and that the host's other containers reach this network's containers through
 	a router. *host-access* ends that traffic, because the host then routes it directly, and forwards none of it without *host-access-forward*.
 
-	The option needs the mode *bridge*, and one subnet in the address's family, so it excludes DHCP. It is refused if an address is in use,
-	if the parent is not an Ethernet interface, is a macvlan or ipvlan, or is a port of a bridge, bond or VRF, and if the host already routes
-	into the subnet through a macvlan of your own. If Docker's own IPAM serves the network, choose addresses outside its *--ip-range*, or
-	reserve them with *--aux-address* when Docker creates the network. Otherwise *update* warns, as does the driver's log at creation. While a
-	container or another machine has an address, host access is withdrawn, and containers start without it.
+	The option needs the mode *bridge*, and one subnet in the address's family, so it excludes DHCP.
+	If Docker's own IPAM serves the network, choose addresses outside its *--ip-range*, or reserve them with *--aux-address* when Docker creates the network.
 
 *host-access-forward* (macvlan with *host-access*; boolean, default false)
-	Let the network's containers reach, at the *host-access* addresses, the ports that are published at all of the host's addresses. Ingress
-	allow-lists see the container's address. Also let this host's bridge containers reach the network's containers, within their egress allow-lists and
-	unless their network is internal; their source is the *host-access* address. Nothing is forwarded for other machines. These packets
-	use the interface hv-_ID_, so firewall rules of your own that name the parent do not match them. Docker's and Podman's own bridges are
-	served only under their default names.
+	Let the network's containers reach, at the *host-access* addresses, the ports that are published at all of the host's addresses. Also let this host's bridge
+	containers reach the network's containers. These packets use the interface hv-_ID_, so firewall rules of your own that name the parent do not match them.
 
 # EXIT STATUS
 
@@ -321,4 +279,4 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 
 # SEE ALSO
 
-*heddle*(8), *heddle-network*(8), *heddle-network-update*(8), *heddle-allow-lists*(7), *heddle-bridge*(8), *heddle-macvlan*(8), *heddle-overlay*(8)
+*heddle*(8), *heddle-network*(8), *heddle-network-update*(8), *heddle-bridge*(8), *heddle-macvlan*(8), *heddle-overlay*(8)

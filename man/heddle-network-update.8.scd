@@ -12,21 +12,17 @@ heddle-network-update - change a network while its containers run
 
 Changes a network while its containers run. Prints each change, and the containers that need a restart to follow it. The command needs the
 same permissions as *create* (*heddle-network-create*(8)), and validates in the same way. _NETWORK_ is a name, an ID or an ID prefix.
-The command accepts networks that *create* or heddle's driver for Docker or Podman
-made, and refuses other tools' conflists, the predefined networks and config-only networks.
 
 These settings apply to running containers at once: *--internal*, labels, and the driver options *mtu*, *icc*, *icc-except*, *ip-masq*, *outbound_addr4*,
 *outbound_addr6*, *block-unpublished-tcp*, *block-routed-except*, *relay*, *host-access*, *host-access-forward*, the allow-lists and their mode,
 *dns-servers*, *fastpath*, *ingress_rate* and *egress_rate*. The MTU is the only thing that is set inside a container.
 
-If the command names an allow-list, *allow-mode*, *--internal*, *icc* or *icc-except*, even with its present value, it ends the open connections that the
-current settings forbid. It prints how many it has ended on this host, if any; *--json* has that number as _endedConnections_.
+The command prints how many open connections it has ended on this host, if any; *--json* has that number as _endedConnections_.
 
 These apply to containers that start later: *--ip-range*, *--aux-address*, an added IPv6 subnet, *host_binding_ipv4*, *ports* and
 *list_exposed*.
 
-Any other option of *create* is refused if it would change the network. An outbound address that the host does not have only gets a warning,
-as does the removal of a label, server or auxiliary address that is not there.
+Any other option of *create* is refused if it would change the network.
 
 # OPTIONS
 
@@ -39,20 +35,18 @@ Options marked with + may be repeated.
 	Reset a driver option to its default.
 
 *--allow-egress* _LIST_, *--allow-egress-add* _LIST_, *--allow-egress-rm* _LIST_
-	Replace the egress allow-list, or add or remove entries. It is an error to edit an allow-list that the network does not have, or to remove an entry
-	that the allow-list lacks. A network's first allow-list is refused while a container uses docker_gwbridge.
+	Replace the egress allow-list, or add or remove entries.
 
 *--allow-ingress* _LIST_, *--allow-ingress-add* _LIST_, *--allow-ingress-rm* _LIST_
 	The same for the ingress allow-list.
 
 *--dns-servers* _IP_,..., *--dns-servers-add* _IP_,..., *--dns-servers-rm* _IP_,...
-	Replace, add or remove the network's DNS servers. Without any, the host's are used again. The command queries the servers
-	until one answers, and warns about the others.
+	Replace, add or remove the network's DNS servers. Without any, the host's are used again.
 
 *--internal*[=_BOOL_]
 	Close the network, or open it with *--internal=false*. A container that started while the network was internal needs a restart to
-	get a default route and published ports. When you close a network, heddle does not move a container's default route or
-	published ports to another of its networks. The update lists the containers that it cuts off, and says whether a restart restores what they
+	get a default route and published ports.
+	The update lists the containers that it cuts off, and says whether a restart restores what they
 	lose. With *--json* they are in _cutOff_, with the keys _outbound_, _ports_ and
 	_restartRestores_, and those that a restart helps are also in _restart_.
 
@@ -62,7 +56,6 @@ Options marked with + may be repeated.
 *--ip-range* _CIDR_ +
 	Replace the range of the subnet that contains _CIDR_. The gateway stays. To remove the range, give the whole subnet.
 	A new range also replaces a conflist's *rangeStart* and *rangeEnd*, and a range that Podman has as _FIRST_-_LAST_.
-	A container is listed for a restart if its address is in the old range, and not in the new one.
 
 *--aux-address* _NAME=IP_ +, *--aux-address-rm* _NAME_ +
 	Reserve or release an address.
@@ -81,24 +74,15 @@ With *--json*, the output is an object with _network_, _dryRun_, _changes_, and 
 The network's file is replaced first, and only in the keys of the settings that change or that the command line names, so hand edits of other
 keys stay.
 
-The file has each setting twice: in the array _plugins_, and in the object _heddle_. If you have edited an option only in _plugins_, run an update
-with the same value to copy it into the object _heddle_. That works even for an option that an update cannot otherwise change.
-Until then, an edit that loosens a restriction which the object _heddle_ states is overridden.
-An update warns about the differences that it leaves. *inspect* shows no edit of _plugins_ alone, except of subnets and of an MTU that the
-settings have too. For *heddle doctor*, an edit of *isolate*, *gateway_mode* or *relay* is only a note unless the settings name that option.
-
-The file keeps its mode, and its owner if the user may give files away. A symlink is written through. The update fails and changes nothing if
-the target is read-only or immutable, if a user's symlink leads to a file that is not that user's, or if the file would exceed 1 MiB.
+A symlink is written through.
 
 Then the network's attachments are repaired (*heddle-repair*(8)). That also applies earlier edits of the file.
-If there are any, or if the update itself changes nothing in running containers, each repair is printed. *--dry-run*
-prints the repairs that the unchanged file needs. If the command is killed in between, the next repair finishes the update.
 
 # DOCKER AND PODMAN
 
 A network that Podman created is updated in Podman's own file. Docker cannot change its entry for a network:
 
-- Its containers get an added IPv6 subnet once heddle has replaced the entry (see "Ownership" in *heddle-network*(8)). An entry that Docker created is never replaced, so
+- Its containers get an added IPv6 subnet once heddle has replaced the entry. An entry that Docker created is never replaced, so
   create that network again.
 - If a Compose file has _network: NAME_ and other options, Docker cannot create the entry again once they differ from the network's. Change
   them in the file, or leave them out.
@@ -109,35 +93,15 @@ A network that Podman created is updated in Podman's own file. Docker cannot cha
 An update of a network with scope *swarm* or *global* reaches all nodes through *netd*(8). The command waits up to five seconds for them, and
 warns about those that lack the new settings, which *--json* lists as _pendingNodes_. The exit status is then 1, although the update is saved
 and keeps spreading. A node that is unreachable does not change the status: it applies the update when it returns.
-A node with a release before 2.8.0 may ignore the update, so it always counts; its _reason_ is _old_.
-The command also warns about a node that has another network of the same name. After *--internal=false*, it warns about a node where Docker
-still lists the network as internal, because containers there refer to Docker's old entry. Both kinds of node are in _pendingNodes_ too.
+A node with a release before 2.8.0 always counts; its _reason_ is _old_.
 
 No subnet can be added, and with scope *swarm*, *--ip-range* and *--aux-address* are refused too. So is an option that a member
-does not support, unless you give *--force*; see "Mixed releases" in _/usr/share/doc/heddle/upgrade.md_. The refusals below look only at this
-node's link and containers. A node with a smaller link still lowers an overlay's MTU.
+does not support, unless you give *--force*.
+A node with a smaller link still lowers an overlay's MTU.
 
 Updates on both sides of a partition are merged, option by option. An option with several entries, such as an allow-list, is merged
 entry by entry. If both set the same option, one value wins on
 all nodes. If the merged settings are invalid, one update is dropped, and *heddle doctor* says so until the next update.
-
-# REFUSALS
-
-An MTU is refused if:
-
-- it is below 1280, and the network has IPv6
-- it exceeds that of a macvlan's parent, or of a bridge port that heddle did not create
-- it differs from that of an adopted bridge
-- another network shares the bridge
-- it exceeds what this host's link leaves for an overlay
-
-*--internal* is refused while a container uses docker_gwbridge, which gives it outbound connectivity. On a network without DNS, it is refused while
-any container of Docker runs, because Docker would go on forwarding its queries.
-
-*--internal=false* is refused if Docker created the network as internal, or if Docker lists it as internal and a container, running or stopped,
-refers to that entry.
-
-*--ip-range* is refused on a macvlan network that shares its subnet with another one.
 
 # EXIT STATUS
 
@@ -145,4 +109,4 @@ refers to that entry.
 
 # SEE ALSO
 
-*heddle*(8), *heddle-network*(8), *heddle-network-create*(8), *heddle-allow-lists*(7), *heddle-repair*(8)
+*heddle*(8), *heddle-network*(8), *heddle-network-create*(8), *heddle-repair*(8)

@@ -30,7 +30,7 @@ The same JSON is in _/usr/share/doc/heddle/conf-examples/oci/hooks.json_. To mer
 
 # DESCRIPTION
 
-Register this command as both the createRuntime and the poststop hook. The hook reads the container's state (at most 16 MiB) from stdin.
+Register this command as both the createRuntime and the poststop hook.
 
 In createRuntime, the hook attaches the container to its networks as *heddle attach* does: to all of them or to none. If attaching fails,
 the hook prints the reason on stderr and the runtime does not create the container. In poststop, the hook detaches the container. The runtime's
@@ -61,14 +61,9 @@ The mounted file gets the SELinux label of the one that it covers.
 
 Any other annotation that starts with io.heddle is an error.
 
-The hook cannot tell who wrote an annotation. If a tool generates config.json from an image, give the hook *--network*, or remove the
-io.heddle annotations that the tool has copied from there.
-
 # NOTES
 
-The hook does not bind-mount the namespace. A bind mount would make the namespace, with its interfaces and addresses, outlive the container
-whenever the runtime skips the poststop hook. If poststop is skipped, the stale state is removed by *heddle gc*, or when a container with
-the same ID is created.
+If poststop is skipped, the stale state is removed by *heddle gc*, or when a container with the same ID is created.
 
 crun shows a hook's error messages only if you name a file for the messages in the annotation *run.oci.hooks.stderr*.
 

@@ -39,15 +39,12 @@ so that they apply from the pod's first packet. The plugin identifies the pod by
 CNI_ARGS, and does nothing for a container that has no pod namespace or name.
 
 *ADD*
-	Sends the pod's addresses and bridge port to the agent, and waits for the rules. The agent lists the policies of the pod's namespace
-	from the API server, and waits until its watches have delivered both those policies and the pod. While it waits, the agent blocks all of
+	Sends the pod's addresses and bridge port to the agent, and waits for the rules. While it waits, the agent blocks all of
 	the pod's traffic.
 
 	If the agent does not respond within 30 seconds, ADD fails with CNI error 11 (try again later) and the kubelet retries. A pod therefore
-	never runs without its policies. Running pods are not affected, because their rules stay in the kernel while the agent is down.
-
-	If the API server has no such pod after 25 seconds, ADD fails with the same code and the agent logs the pod's name. That happens to a
-	static pod whose mirror pod is refused.
+	never runs without its policies. A static pod whose mirror pod is refused fails in the same way.
+	Running pods are not affected, because their rules stay in the kernel while the agent is down.
 
 *CHECK*
 	Like ADD, sends the pod to the agent and waits for its rules. An engine's CHECK does nothing.
@@ -61,46 +58,15 @@ CNI_ARGS, and does nothing for a container that has no pod namespace or name.
 
 *STATUS*
 	Fails with CNI error 50 (plugin not available) if the agent is unreachable and has not responded to any STATUS since boot. A restart of
-	the agent therefore does not make STATUS fail. See *heddle-overlay*(8).
+	the agent therefore does not make STATUS fail.
 
 # LIMITS
-
-All NetworkPolicies of a namespace together may have:
-
-50,000 peers
-	Each selector of each rule counts. A rule's _ipBlock_ entries count as one, and so does a rule without peers. A rule with both numbered and named
-	ports counts twice.
-
-5,000 distinct selectors and lists
-	These are the peers' selectors, and each rule's lists of blocks, of numbered ports and of named ports.
-
-250,000 prefixes, ports and label values
-	These are the contents of those selectors and lists. A port range counts as one, and a block with _except_ as the prefixes that remain.
-
-The agent takes the policies in the order of their names, and skips each rule that does not fit into what is left. A rule needs room for all
-its selectors and lists, even those that an earlier rule has too. A skipped rule allows nothing, and applies again as soon as it fits.
-
-A large policy is written in steps, with other changes between them. Its pods keep their previous rules until the last step, and a new pod waits. Only after the agent's start or
-the loss of its table are all policies written at once. Near the limits, the agent can pause for some seconds when it deletes rules, and when it
-compares its table with the kernel's: every 30 seconds, or less often if that would take over 1% of a CPU.
-
-Two costs are not limited: a selector's element for each matching pod, and a copy of a policy's rules for each combination of policies among a
-node's pods.
-
-If the agent logs "cannot parse _NAMESPACE_/_NAME_", no selector matches that pod as a peer. The pod is isolated in each direction for which its
-namespace has a policy, and only policies with an empty _podSelector_ apply to it.
-
-# CONNECTIONS AND REUSED ADDRESSES
 
 Policies apply to every packet, so a new policy also stops open connections, without a reset. Two kinds of connection can then hang until
 a TCP keepalive or the application ends them:
 
 - A connection that was denied for a while resumes only when its client sends. A client that only listens gets nothing more.
 - After *kubectl delete --force*, no selector matches the pod. Its FIN is dropped, so the server's end stays open.
-
-Other nodes know a pod only by its _status.podIP_. If two Pods have the same one, as when a teardown is stuck, it counts for the Pod that got it
-last. In an agent's first list, that is the one with the later _status.startTime_. Until the kubelet reports the new pod's address, about a second
-after its start, that pod has the old one's access on other nodes.
 
 # KEYS
 
@@ -118,4 +84,6 @@ _/run/heddle/policy.sock.isolated_
 
 # SEE ALSO
 
-*heddle*(8), *heddle-kubernetes*(8), *heddle-bridge*(8), *heddle-overlay*(8)
+*heddle*(8), *heddle-bridge*(8), *heddle-overlay*(8)
+
+_/usr/share/doc/heddle/kubernetes.md_ has the setup of the pod network, and of its agent *heddle-kubernetes*.

@@ -50,28 +50,13 @@ otherwise bypass the NAT:
 - the container itself
 - clients on the same bridge, unless br_netfilter is enabled
 
-For this, the plugin needs the host interface that leads to the container. That is normally the first host interface in the result. If another
-project's plugin has given the container a veth, and names at most one host interface, the plugin uses the interface of the connected route
-to the container. That covers a port of a switch such as Open vSwitch.
-
 ## Port conflicts
 
-A host port belongs to one container. ADD fails and names the other container in these cases:
-
-- Both containers publish the port on the same address, or both publish it on all addresses (code 999).
-- The other container has published the port on all addresses, and the new mapping is for one address (code 7).
-
-However, if container A has published a port on one host address, container B may still publish that port on all addresses. Connections to
+A host port belongs to one container. However, if container A has published a port on one host address, container B may still publish that port on all addresses. Connections to
 that one address go to A, and connections to all other addresses go to B.
 
 If a process on the host listens on the port, ADD succeeds with a warning on standard error, and that process gets no new connections.
-The same holds for the published port of a cluster service (*heddle-service*(8)), on this host. An engine may not show these warnings; *heddle doctor* does.
-
-Podman and Docker run a process that holds each port that they publish themselves. ADD refuses a port that an engine has published this
-way, and names the engine's container. A socket that the engine holds for the container being attached is not a conflict.
-
-Podman 6 binds a TCP port without listening. ADD sees that from Linux 6.8 on, if Podman uses its default directory _/run/libpod_. Otherwise set
-_force_port_listen_ in *containers.conf*(5). A socket that another program has only bound is no conflict.
+The same holds for the published port of a cluster service (*heddle-service*(8)), on this host.
 
 ## Kubernetes Services
 
@@ -87,128 +72,6 @@ container a default route, because the other networks may be internal. If no net
 If you detach the container from the network that forwards a port, another of its networks takes over the port. If the new network restricts
 its clients (see CONDITIONS), the port stays closed until you run *heddle repair*.
 
-## Operations
-
-NAT is decided by the first packet of a connection. So *ADD* deletes the port's UDP and SCTP conntrack entries that point elsewhere, and *DEL*
-deletes those that point to the container.
-
-*DEL* unpublishes the ports in its arguments, and any other ports that are tagged as belonging to this attachment. DEL needs no namespace,
-previous result or _runtimeConfig_.
-
-*CHECK* verifies each mapping and the rules.
-
-*GC* unpublishes the ports of this network's stale attachments.
-
-*STATUS* validates the config.
-
-# HEDDLE-PORTS
-
-DNAT cannot handle every client. heddle-ports, a userspace relay similar to docker-proxy, handles these:
-
-- IPv6 clients of an IPv4-only container
-- clients that connect to ::1 or to a link-local address
-- broadcasts to a UDP port
-- clients that connect to 127.0.0.1 while _route_localnet_ is off
-- other clients than the host itself, at a mapping with *inputRules*
-
-The relay serves ports that are published on all addresses or have *inputRules*, and clients of 127.0.0.1 also at a port that is published only there. If an
-IPv4-only container publishes a port on :: or on one IPv6 address, the relay serves IPv6 clients only, and only at that address.
-The relay takes only inbound connections that no rule has translated, and never intercepts reply packets. If
-the container refuses a connection over IPv6, the relay tries the container's IPv4 address. Ports with conditions, ports with *snat* set to
-false, and the ports of pods are never relayed.
-
-When the relay serves a client on the host itself, the container sees the host's address on the container's network as the source.
-
-## Clients outside the host
-
-To the container, relayed connections from other machines and containers appear to come from *192.0.0.8*, the IPv4 dummy address of
-RFC 7600. This address is outside the container's subnet, so a server that trusts its own subnet does not trust relayed clients by mistake.
-A link-local client of a container that has IPv6 appears as 100:0:0:1::8. The container replies through its default route on the network
-that publishes the port. The host forwards packets from 192.0.0.8 and 100:0:0:1::8 to the container only if the relay sent them.
-
-The host's firewall must accept the published port in INPUT, as it would for a local process. Outside clients are not relayed:
-
-- into or out of an internal network, or between the containers of an isolated network, unless it has _hairpin_ and its bridge has other machines
-- to a container with an _ingress_ ACL, or from a network with an _egress_ ACL
-- while any of the administrator's rules can drop forwarded packets, unless *relay* is "force", the mapping has *inputRules*, or
-  *relayLenient* exempts the rule
-- over IPv6 if portmap runs as a separate plugin in a chain, unless *relay* is "auto" or "force"
-- over IPv6 to an IPv4-only container that is not Docker's, unless *relay* is "auto" or "force", or the port is published only on :: or on
-  one IPv6 address
-
-If a container with a UDP port leaves a network and keeps only IPv4 addresses, *relay* of the network that it has left can decide on its IPv6
-clients until the next *heddle repair*. Give all networks of such a container the same value.
-
-Relayed traffic does not traverse the forward hook, so it would bypass any rule in that hook that blocks a client. To prevent such a bypass,
-heddle-ports inspects every chain that is reachable from the forward hook, for IPv4 and IPv6, in nftables and in iptables-legacy. The
-inspected chains include DOCKER-USER and heddle's chain _admin_. The relay stops relaying outside clients if it finds a rule that drops,
-rejects or queues, a verdict map, or a drop policy. The relay does not evaluate which packets a rule matches, so the rules of firewalld and
-ufw also stop it. The inspection ignores the chains of Docker, Podman and libvirt, and the policy of the iptables FORWARD chain.
-
-With *relayLenient*, two kinds of rules do not stop IPv6 clients: those for IPv4 only, and those in ufw's stock chains _ufw6-before-forward_,
-_ufw6-after-forward_, _ufw6-reject-forward_ and _ufw6-skip-to-policy-forward_. A rule is for IPv4 only if it is in iptables or in a table of
-the family _ip_, or if it tests that family, as _ip saddr_ does. Any other rule still stops the relay, including those of *ufw route deny*.
-A ban that you add to a stock chain does not apply to relayed clients, unless it is in an input chain too.
-
-The inspection is repeated whenever nftables changes, and within five seconds for iptables-legacy. A new rule or policy that
-forbids a relayed connection also closes it. *heddle why* and *heddle doctor* name the chain that blocks the relay. To serve IPv6 clients
-without the relay, enable IPv6 on the network: the kernel then forwards their packets, and your rules apply to them.
-
-## Limits
-
-[[ *Outside clients*
-:< *TCP connections*
-:< *UDP flows*
-|  per address
-:  512
-:  512
-|  per IPv6 /64
-:  2048
-:  2048
-|  in total
-:  16384
-:  4096
-
-Each limit counts the connections or flows to all published ports together. The limits are lower if the hard limit on open files is below 65536.
-
-A new TCP connection that exceeds a limit is reset, and the relay logs that at most once a minute.
-However, if an existing connection under that limit has been idle for ten minutes, the relay resets the idle connection and accepts the new
-one. A new UDP flow that exceeds a limit replaces the least recently used flow. UDP flows expire after 90 idle seconds, or as soon as their
-port is mapped elsewhere.
-
-## Cost for other packets
-
-On Linux 5.17 and later, a BPF program gives TCP clients to the relay, which costs forwarded packets nothing. Otherwise two nftables
-hooks do, which every packet of the host passes. They exist:
-
-- while a UDP port, a port with *inputRules* or a port of one IPv6 address is relayed, or _route_localnet_ is off
-- on older kernels, in user namespaces, and where the relay lacks CAP_BPF
-- once another tool's DNAT rule has sent an IPv6 client to a published port of the host itself. That first client is reset. Later ones
-  reach the host's own listener, as they do over IPv4.
-
-## Processes
-
-One relay serves all ports on a host. The relay starts when the first port is published and exits after the last one is removed. Under
-systemd the relay runs as the service _heddle-ports_, or for rootless Podman in the user's scope _heddle-ports-N.scope_. After an upgrade, the
-new program takes over within five seconds and keeps all open connections. At a shutdown, systemd stops the relay after the containers.
-
-The service stays idle for ten minutes before it exits, so that the next container does not wait for its start. An idle relay has no rules, no
-connections and no published port. *heddle restore-host*, an upgrade or the removal of heddle ends it sooner. A user's relay exits without that delay.
-
-If the program heddle-ports is not in the plugin directory, ADD warns, and the ports are open only to the clients that DNAT handles.
-
-The relay consists of two processes. _ports-keeper_ runs as root, maintains the rules and decides whether to accept each client. Its child
-_heddle-ports_ handles the clients' data as the user nobody, under a seccomp filter, without capabilities or file system access.
-In a user namespace that maps only one
-user, _heddle-ports_ keeps its user ID.
-
-The relay listens on port 14, which IANA has not assigned, at four addresses that are not on any interface: 169.254.53.54, 169.254.53.55,
-fd53:6865:6464:6c65::54 and fd53:6865:6464:6c65::55. While the relay runs, no other program can bind port 14 on all addresses. Docker and Podman
-therefore cannot publish that port, although *heddle attach* can. If the relay is idle, *systemctl stop heddle-ports* frees the port.
-
-If another program binds port 14 first, the relay does not start. DNAT still works, ADD prints a warning, and CHECK fails. *heddle repair*
-starts the relay once the port is free.
-
 # KEYS
 
 *runtimeConfig.portMappings* (list of objects)
@@ -216,13 +79,12 @@ starts the relay once the port is free.
 
 	- *hostPort*, *containerPort*: 1 to 65535.
 	- *protocol*: "tcp" (the default), "udp" or "sctp"; case-insensitive.
-	- *hostIP*: the host address to publish on; by default, all addresses. "0.0.0.0" and "::" mean all addresses of that family. Publishing
-	  only on "::1" is refused, because the kernel does not route the IPv6 loopback address.
+	- *hostIP*: the host address to publish on; by default, all addresses. "0.0.0.0" and "::" mean all addresses of that family.
 	- *range*: the number of consecutive ports to map, on both sides; by default, 1.
 	- *reserved*: true if the engine listens on the host port but cannot serve it; *heddle-docker*(8) sets it. A TCP client that is neither
 	  translated nor relayed is then reset, after the host's input rules, and can fall back to the other address family.
 	- *reservedAllIPv4*, *reservedAllIPv6*: with *reserved*, true if the engine listens on all addresses of that family, whatever *hostIP* is.
-	- *afterServices*: true if the container is a Kubernetes pod, whatever CNI_ARGS has. *heddle repair* sets it for a pod without a cached result.
+	- *afterServices*: true if the container is a Kubernetes pod, whatever CNI_ARGS has.
 	- *direct*: true if the engine forwards the port to the container's own address, as rootless Podman 6 can. The container's port is then
 	  open at that address too, except to packets from other bridges. heddle's Podman driver sets it.
 	- *inputRules*: true in all mappings if the host's input rules are to decide. DNAT then serves only the host itself, and heddle-ports
@@ -254,6 +116,8 @@ starts the relay once the port is free.
 *relayLenient* (boolean, default false)
 	Like "auto", but rules for IPv4 and ufw's stock chains do not stop IPv6 clients; the host's input rules decide, as for docker-proxy. It has
 	no effect if *relay* is "off" or "force", or on a port that the default leaves closed.
+	Any other rule still stops the relay, including those of *ufw route deny*.
+	A ban that you add to a stock chain does not apply to relayed clients, unless it is in an input chain too.
 	Single-host networks that Docker creates without the option *relay* have this key.
 
 *snat* (boolean, default true)
@@ -304,29 +168,90 @@ A packet must match all conditions. These expressions are supported:
 *meta mark*, *meta mark &* _MASK_
 	A packet mark that your own rules have set. The value is a number. A mask must be followed by *==* or *!=*.
 
-A value may be preceded by *==* or *!=*, and may be a comma-separated set in braces. Any other syntax is an error. If you use iptables syntax,
-the error shows the nft equivalent.
-
-The limits are 8 conditions, 64 values and 64 combinations. The number of combinations is the product of the value counts of all conditions
-that are not negated.
+A value may be preceded by *==* or *!=*, and may be a comma-separated set in braces.
 
 Each network has its own conditions. A container keeps the conditions from its ADD until its DEL, even if the config changes in between.
-Conditions do not let containers share a port: a second network cannot publish the same port with different conditions. If a port is mapped
+If a port is mapped
 both for one address and for all addresses, connections to that one address are checked only against the conditions of the single-address
 mapping.
+
+# HEDDLE-PORTS
+
+DNAT cannot handle every client. heddle-ports, a userspace relay similar to docker-proxy, handles these:
+
+- IPv6 clients of an IPv4-only container
+- clients that connect to ::1 or to a link-local address
+- broadcasts to a UDP port
+- clients that connect to 127.0.0.1 while _route_localnet_ is off
+- other clients than the host itself, at a mapping with *inputRules*
+
+The relay serves ports that are published on all addresses or have *inputRules*, and clients of 127.0.0.1 also at a port that is published only there. If an
+IPv4-only container publishes a port on :: or on one IPv6 address, the relay serves IPv6 clients only, and only at that address.
+Ports with conditions, ports with *snat* set to
+false, and the ports of pods are never relayed.
+
+When the relay serves a client on the host itself, the container sees the host's address on the container's network as the source.
+
+## Clients outside the host
+
+To the container, relayed connections from other machines and containers appear to come from *192.0.0.8*, the IPv4 dummy address of
+RFC 7600.
+A link-local client of a container that has IPv6 appears as 100:0:0:1::8. The container replies through its default route on the network
+that publishes the port.
+
+The host's firewall must accept the published port in INPUT, as it would for a local process. Outside clients are not relayed:
+
+- into or out of an internal network, or between the containers of an isolated network, unless it has _hairpin_ and its bridge has other machines
+- to a container with an _ingress_ ACL, or from a network with an _egress_ ACL
+- while any of the administrator's rules can drop forwarded packets, unless *relay* is "force", the mapping has *inputRules*, or
+  *relayLenient* exempts the rule
+- over IPv6 if portmap runs as a separate plugin in a chain, unless *relay* is "auto" or "force"
+- over IPv6 to an IPv4-only container that is not Docker's, unless *relay* is "auto" or "force", or the port is published only on :: or on
+  one IPv6 address
+
+A new rule or policy that
+forbids a relayed connection also closes it.
+
+## Limits
+
+[[ *Outside clients*
+:< *TCP connections*
+:< *UDP flows*
+|  per address
+:  512
+:  512
+|  per IPv6 /64
+:  2048
+:  2048
+|  in total
+:  16384
+:  4096
+
+Each limit counts the connections or flows to all published ports together. The limits are lower if the hard limit on open files is below 65536.
+
+A new TCP connection that exceeds a limit is reset, and the relay logs that at most once a minute.
+A new UDP flow that exceeds a limit replaces the least recently used flow. UDP flows expire after 90 idle seconds, or as soon as their
+port is mapped elsewhere.
+
+If another tool's DNAT rule sends an IPv6 client to a published port of the host itself, the first such client is reset. Later ones
+reach the host's own listener, as they do over IPv4.
+
+## Processes
+
+One relay serves all ports on a host. Under
+systemd the relay runs as the service _heddle-ports_, or for rootless Podman in the user's scope _heddle-ports-N.scope_.
+
+The relay listens on port 14, which IANA has not assigned, at four addresses that are not on any interface: 169.254.53.54, 169.254.53.55,
+fd53:6865:6464:6c65::54 and fd53:6865:6464:6c65::55. While the relay runs, no other program can bind port 14 on all addresses. Docker and Podman
+therefore cannot publish that port, although *heddle attach* can. If the relay is idle, *systemctl stop heddle-ports* frees the port.
 
 # FILES
 
 _/proc/sys/net/ipv4/conf/IFNAME/route_localnet_
 	Set to 1 on the host interface that faces the container when a port is published on 127.0.0.1. With nftables, a rule in the table
-	_inet heddle_ then drops packets for 127.0.0.0/8 that arrive from outside. If the setting is 0 or cannot be written, heddle-ports relays
-	the clients of 127.0.0.1 instead.
+	_inet heddle_ then drops packets for 127.0.0.0/8 that arrive from outside.
 
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-These have a meaning of their own here:
+# ERROR CODES
 
 |[ *Code*
 :< *Meaning*
@@ -343,6 +268,4 @@ These have a meaning of their own here:
 
 # SEE ALSO
 
-*heddle-bridge*(8), *heddle-firewall*(8), *nft*(8), *iptables*(8)
-
-_/usr/share/doc/heddle/upstream.md_, or _docs/upstream.md_ in the sources, lists the differences from the upstream plugin.
+*heddle*(8), *heddle-bridge*(8), *heddle-firewall*(8), *nft*(8), *iptables*(8)

@@ -46,13 +46,10 @@ The host end gets the gateway addresses as /32 and /128, and the host routes the
 gateway is on-link, and the rest of the subnet is routed through the gateway. All traffic between containers is therefore routed by the host
 and subject to its forwarding rules.
 
-ADD enables IP forwarding for the address families in use. IPv6 addresses are usable at once, without waiting for duplicate address detection.
+ADD enables IP forwarding for the address families in use.
 
 The MAC address is the first of these that is set: _runtimeConfig.mac_ (capability "mac"), _args.cni.mac_, MAC in CNI_ARGS. If none is set,
 the MAC address is random.
-
-The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD, DEL, CHECK, GC, STATUS and VERSION.
-DEL and GC need neither the namespace nor a previous result.
 
 # KEYS
 
@@ -75,21 +72,6 @@ DEL and GC need neither the namespace nor a previous result.
 *mtu* (0 to 65535, default 0)
 	MTU of both ends. 0 means the kernel's default.
 
-*dns* (object: nameservers, domain, search, options)
-	If any of its keys is set, the *dns* object replaces the DNS settings that IPAM returns.
-
-# ROUTES
-
-The plugin installs the routes that IPAM returns, including their _mtu_, _advmss_, _priority_, _table_ and _scope_. A route without a
-gateway uses the first gateway of its address family.
-
-If the host already routes the container's address elsewhere, ADD fails and leaves that route unchanged.
-
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-
 # SEE ALSO
 
-*heddle-bridge*(8), *heddle-host-local*(8), *heddle-static*(8), *ip-route*(8), *nft*(8)
+*heddle*(8), *heddle-bridge*(8), *heddle-host-local*(8), *heddle-static*(8), *ip-route*(8), *nft*(8)

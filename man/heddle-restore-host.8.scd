@@ -20,8 +20,7 @@ After you have stopped all containers:
 # DESCRIPTION
 
 *restore-host* deletes the bridges and host access devices of heddle's networks, restores the sysctls listed below, and deletes heddle's iptables
-rules. If that succeeds, it ends the idle services *heddle-names* and *heddle-ports*. The command refuses to run while heddle has attached a container. Containers of other plugins count only if they are on a network of
-*heddle network create*, or on a bridge where heddle has set *route_localnet*. Network definitions are kept, and the next container sets up what it needs
+rules. If that succeeds, it ends the idle services *heddle-names* and *heddle-ports*. The command refuses to run while heddle has attached a container. Network definitions are kept, and the next container sets up what it needs
 again. Stop *heddle-repair* and *heddle-netd* first, because they would recreate the bridges. If you use *heddle-users*, stop that
 before them, because it starts *heddle-repair* again.
 
@@ -49,7 +48,6 @@ containers on a rootless user's private networks resolve no names until that use
 
 A purge keeps the files that you wrote, such as _/etc/heddle/pools_ and _users_, the user *heddle-netd*, and the groups *heddle* and *heddle-netd*. It keeps
 the directories that heddle shares with engines, and their cache _/var/lib/cni/results_, in which *heddle repair* can rebuild heddle's entries.
-A cluster network that has gone with *heddle cluster leave* can leave a directory without leases in _/var/lib/cni/networks_, which you can delete.
 
 Docker keeps _docker_gwbridge_, and its entries for the networks that you did not remove first. Installing heddle again does not bring those
 networks back: run *docker compose down* and *up*.
@@ -62,86 +60,94 @@ _IFACE_ is the interface that leads to containers, usually a bridge. In the entr
 A sysctl is restored only if it still has heddle's value and its previous value was recorded during this boot.
 
 ; generated from lib/kernel/host-settings.inc
-*net.ipv4.ip_forward* = 2
-	Containers send and receive IPv4 through the host. Restored by *restore-host*, if forwarding is still 2.
-
-*net.ipv6.conf.all.forwarding* = 2
-	Containers send and receive IPv6 through the host. Restored by *restore-host*, if forwarding is still 2.
-
-*net.ipv4.conf.all.accept_redirects* = 0
-	The kernel changes this sysctl when IPv4 forwarding is enabled. Restored by *restore-host*, if forwarding is still 2.
-
-*net.ipv6.conf.IFACE.accept_ra* = 2
-	With the value 1, an uplink would ignore router advertisements once the host forwards IPv6. Restored by *restore-host*, if forwarding is still 2.
-
-*net.ipv4.conf.IFACE.forwarding* = 2
-	The kernel copies the global value to every interface. If an interface had the value 1, heddle sets it to 1 again at once, and records the interface for the transit filter. Restored by *restore-host*, if forwarding is still 2.
-
-*net.ipv6.conf.IFACE.forwarding* = 2
-	The kernel copies the global IPv6 value to every interface. If an interface had the value 1, heddle sets it to 1 again. Interfaces that appear later keep the default. Restored by *restore-host*, if forwarding is still 2.
+## Undone when the network is removed
 
 *net.ipv4.conf.IFACE.forwarding* = 1
-	The bridge forwards IPv4 even if new interfaces do not forward by default, and is exempt from the transit filter. Restored when the network is removed.
+	The bridge forwards IPv4 even if new interfaces do not forward by default, and is exempt from the transit filter.
 
 *net.ipv6.conf.IFACE.forwarding* = 1
-	The bridge forwards IPv6 even if new interfaces do not forward by default, and is exempt from the transit filter. Restored when the network is removed.
+	The bridge forwards IPv6 even if new interfaces do not forward by default, and is exempt from the transit filter.
 
 *net.ipv4.conf.IFACE.route_localnet* = 1
-	This sysctl makes published ports work at 127.0.0.1. While it is set, heddle's nftables chains guard and loopback drop packets to 127.0.0.0/8 from outside. Restored when the network is removed.
+	This sysctl makes published ports work at 127.0.0.1. While it is set, heddle's nftables chains guard and loopback drop packets to 127.0.0.0/8 from outside.
 
 *net.ipv4.conf.IFACE.arp_notify* = 1
-	heddle uses this sysctl to mark a bridge to which it has given a fixed MAC address. Restored when the network is removed.
+	heddle uses this sysctl to mark a bridge to which it has given a fixed MAC address.
 
 *net.ipv6.conf.IFACE.accept_ra* = 0
-	A container must not become the host's router. A bridge with an uplink among its ports is left alone. Restored when the network is removed.
+	A container must not become the host's router. A bridge with an uplink among its ports is left alone.
 
 *net.ipv6.conf.IFACE.disable_ipv6* = 0
-	The bridge gets the IPv6 gateway address of its network. Restored when the network is removed.
+	The bridge gets the IPv6 gateway address of its network.
 
 *net.ipv4.conf.IFACE.accept_local* = 1
-	Replies from published ports already have a host address as their source when they are routed. heddle sets this sysctl only for services, and on hosts with source routing rules. Restored when the network is removed.
+	Replies from published ports already have a host address as their source when they are routed. heddle sets this sysctl only for services, and on hosts with source routing rules.
 
 *net.ipv4.conf.IFACE.rp_filter* = 0 or 2
-	Replies from published ports would fail a strict reverse path check, because their source is a host address. Restored when the network is removed.
-
-*net.ipv6.conf.IFACE.accept_dad* = 0
-	heddle sets this sysctl only on docker_gwbridge. Otherwise docker-proxy's first connection would get no reply while the bridge's address is tentative. Restored by *restore-host*.
-
-*net.netfilter.nf_conntrack_tcp_be_liberal* = 1
-	heddle sets this sysctl only if fastpath is force and br_netfilter is enabled. conntrack then sees only a few packets of each connection, and would otherwise mark them invalid. Restored by *restore-host*.
-
-*net.netfilter.nf_conntrack_tcp_ignore_invalid_rst* = 1
-	heddle sets this sysctl only if fastpath is force, and br_netfilter or the flowtable is in use. conntrack would otherwise mark a connection's RST invalid after 2 GiB. It then passes an RST with any sequence number on all of the host's connections, and leaves that check to the endpoints. Restored by *restore-host*.
-
-*ip address: 169.254.53.53 and fd53:6865:6464:6c65::53 on lo*
-	heddle-names answers containers' DNS queries at these addresses. Deleted when nothing needs it any more.
-
-*ip route: unreachable routes for encrypted networks, and for the addresses inside the cluster's WireGuard tunnel*
-	Packets of encrypted networks and of the tunnel must not leave by the default route. Deleted when nothing needs it any more.
+	Replies from published ports would fail a strict reverse path check, because their source is a host address.
 
 *ip rule: to SUBNET lookup main suppress_prefixlength N proto 104*
-	heddle adds this rule only if the routing rule of a VPN or a second uplink would divert the host's packets away from the container network. Deleted when the network is removed.
-
-*ip rule: fwmark 0x4000000/0xfffff000 lookup 1045104 proto 105*
-	This rule lets connections to a service's published port reach tasks on other nodes. Deleted when nothing needs it any more.
-
-*ip rule: from SUBNET fwmark 0x4000000/0xfffff000 lookup 1045105 proto 104*
-	This rule gives the replies of an encrypted network's published ports an MTU that allows for WireGuard. Deleted when nothing needs it any more.
-
-*ip rule: iif hb-6d6573680000 fwmark 0x4000000/0xfffff000 goto N, and nop, proto 105*
-	These rules leave the lookups of rp_filter to the host's own rules, also if src_valid_mark is set. Deleted when nothing needs it any more.
-
-*ip rule: from or to SUBNET fwmark 0x84000000/0x84000000 iif lo lookup 1045104 proto 104*
-	These rules let packets from other nodes for a service's published port pass a firewall's reverse path filter. A similar rule with table 1045106 does that for WireGuard during a key rotation. Deleted when nothing needs it any more.
-
-*ip rule: to the addresses inside the cluster's WireGuard tunnel lookup main proto 104*
-	heddle adds this rule only if another program has an IPv6 routing rule, which could capture the tunnel's inner packets. Deleted when nothing needs it any more.
+	heddle adds this rule only if the routing rule of a VPN or a second uplink would divert the host's packets away from the container network.
 
 *tc: the filters heddle-fastpath on an overlay's uplink, and their clsact*
-	These filters add and remove VXLAN headers, and exist only if fastpath is enabled. Deleted when the network is removed.
+	These filters add and remove VXLAN headers, and exist only if fastpath is enabled.
+
+## Undone by restore-host, if forwarding is still 2
+
+*net.ipv4.ip_forward* = 2
+	Containers send and receive IPv4 through the host.
+
+*net.ipv6.conf.all.forwarding* = 2
+	Containers send and receive IPv6 through the host.
+
+*net.ipv4.conf.all.accept_redirects* = 0
+	The kernel changes this sysctl when IPv4 forwarding is enabled.
+
+*net.ipv6.conf.IFACE.accept_ra* = 2
+	With the value 1, an uplink would ignore router advertisements once the host forwards IPv6.
+
+*net.ipv4.conf.IFACE.forwarding* = 2
+	The kernel copies the global value to every interface. If an interface had the value 1, heddle sets it to 1 again at once, and records the interface for the transit filter.
+
+*net.ipv6.conf.IFACE.forwarding* = 2
+	The kernel copies the global IPv6 value to every interface. If an interface had the value 1, heddle sets it to 1 again. Interfaces that appear later keep the default.
+
+## Undone when nothing needs it any more
+
+*ip address: 169.254.53.53 and fd53:6865:6464:6c65::53 on lo*
+	heddle-names answers containers' DNS queries at these addresses.
+
+*ip route: unreachable routes for encrypted networks, and for the addresses inside the cluster's WireGuard tunnel*
+	Packets of encrypted networks and of the tunnel must not leave by the default route.
+
+*ip rule: fwmark 0x4000000/0xfffff000 lookup 1045104 proto 105*
+	This rule lets connections to a service's published port reach tasks on other nodes.
+
+*ip rule: from SUBNET fwmark 0x4000000/0xfffff000 lookup 1045105 proto 104*
+	This rule gives the replies of an encrypted network's published ports an MTU that allows for WireGuard.
+
+*ip rule: iif hb-6d6573680000 fwmark 0x4000000/0xfffff000 goto N, and nop, proto 105*
+	These rules leave the lookups of rp_filter to the host's own rules, also if src_valid_mark is set.
+
+*ip rule: from or to SUBNET fwmark 0x84000000/0x84000000 iif lo lookup 1045104 proto 104*
+	These rules let packets from other nodes for a service's published port pass a firewall's reverse path filter. A similar rule with table 1045106 does that for WireGuard during a key rotation.
+
+*ip rule: to the addresses inside the cluster's WireGuard tunnel lookup main proto 104*
+	heddle adds this rule only if another program has an IPv6 routing rule, which could capture the tunnel's inner packets.
+
+## Undone by restore-host
+
+*net.ipv6.conf.IFACE.accept_dad* = 0
+	heddle sets this sysctl only on docker_gwbridge. Otherwise docker-proxy's first connection would get no reply while the bridge's address is tentative.
+
+*net.netfilter.nf_conntrack_tcp_be_liberal* = 1
+	heddle sets this sysctl only if fastpath is force and br_netfilter is enabled. conntrack then sees only a few packets of each connection, and would otherwise mark them invalid.
+
+*net.netfilter.nf_conntrack_tcp_ignore_invalid_rst* = 1
+	heddle sets this sysctl only if fastpath is force, and br_netfilter or the flowtable is in use. conntrack would otherwise mark a connection's RST invalid after 2 GiB. It then passes an RST with any sequence number on all of the host's connections, and leaves that check to the endpoints.
 
 *iptables, FORWARD and INPUT: -m mark --mark 0x2000000/0x2000000 -j ACCEPT*
-	heddle adds this rule to a chain that drops by default, and to FORWARD if a later dockerd would make it drop. heddle never changes the policy of a chain. Deleted by *restore-host*.
+	heddle adds this rule to a chain that drops by default, and to FORWARD if a later dockerd would make it drop. heddle never changes the policy of a chain.
 
 ; end of the generated part
 
@@ -161,7 +167,7 @@ Creating a network or booting does not enable it. Three rarer cases do:
 heddle marks forwarding as its own by the value 2. If another program overwrites that with 1, heddle never turns forwarding off. dockerd does
 so whenever it starts, and sets the policy of FORWARD to DROP. With its nftables backend it does neither, and starts only if the value is 1.
 
-_/usr/share/doc/heddle/nftables.md_ describes the transit filter. For IPv6, an interface's _force_forwarding_ exempts it from the filter. On a Docker
+For IPv6, an interface's _force_forwarding_ exempts it from the transit filter. On a Docker
 host, the filter blocks until dockerd has started, even if _/var/lib/heddle/forwarding_ contains *all*.
 
 # FILES

@@ -37,17 +37,9 @@ table 100:	default via 10.74.0.1 dev net1
 
 The table gets a default route via the gateway. ADD also moves a route of the interface to the new table if the route's source or gateway is
 in the address's subnet, or if the route has no source and no gateway. The moved routes are removed from the main table, so that no other
-traffic uses the interface. Link-local routes stay in the main table. If any step fails, ADD rolls everything back.
+traffic uses the interface. Link-local routes stay in the main table.
 
-*DEL* removes the rules for the attachment's addresses and the routes that ADD created. DEL does not move routes back to the main table,
-because they disappear with the interface. DEL needs neither the interface nor a previous result, and does nothing if the namespace is gone.
-
-*CHECK* verifies the rules, the default routes and the source hints.
-
-*GC* does nothing, because all state disappears with the namespace.
-
-The plugin's rules and routes have protocol number 104, which _ip rule_ and _ip route_ show as "proto 104". Concurrent calls for one namespace
-are serialised with *flock*(2) on the namespace, the same lock that the upstream plugin takes.
+The plugin's rules and routes have protocol number 104, which _ip rule_ and _ip route_ show as "proto 104".
 
 # KEYS
 
@@ -69,11 +61,7 @@ The upstream plugin sets no protocol on its rules. DEL and CHECK therefore assum
 attachment if the rule's source is one of the attachment's addresses. To keep DEL from removing a rule of your own, give it a protocol: _ip
 rule add ... protocol kernel_.
 
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-These have a meaning of their own here:
+# ERROR CODES
 
 |[ *Code*
 :< *Meaning*
@@ -84,6 +72,4 @@ These have a meaning of their own here:
 
 # SEE ALSO
 
-*heddle-bridge*(8), *ip-rule*(8), *ip-route*(8)
-
-_/usr/share/doc/heddle/upstream.md_, or _docs/upstream.md_ in the sources, lists the differences from the upstream plugin.
+*heddle*(8), *heddle-bridge*(8), *ip-rule*(8), *ip-route*(8)

@@ -56,16 +56,6 @@ The runtime can pass these:
 *runtimeConfig.ips* (capability "ips"; list of address/length)
 	Replaces the addresses from all other sources.
 
-# VERBS
-
-*CHECK* fails if a configured address is missing from prevResult or has a different gateway there. *STATUS* validates the config. *DEL* and
-*GC* do nothing.
-
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-
 # SEE ALSO
 
-*heddle-bridge*(8), *heddle-host-local*(8)
+*heddle*(8), *heddle-bridge*(8), *heddle-host-local*(8)

@@ -35,10 +35,6 @@ A multiqueue tap device that user and group 107 may open:
 ADD creates a tap device named CNI_IFNAME in the container. A program such as a hypervisor attaches to it through _/dev/net/tun_. The device
 is persistent: it continues to exist while no program has it open.
 
-The interface exists only in the container, and is the only interface in the result. ADD stores a tag that identifies the attachment (the
-owner tag) in the interface's alias, and DEL deletes only an interface with that tag. If the namespace is already gone, DEL just releases
-the addresses. GC searches all mounted network namespaces for the interfaces of stale attachments.
-
 # KEYS
 
 *owner*, *group* (numbers, default: none)
@@ -64,18 +60,6 @@ the addresses. GC searches all mounted network namespaces for the interfaces of 
 	The IPAM plugin and its configuration; see *heddle-host-local*(8) and *heddle-static*(8).
 	Without this key, the device is brought up without an address.
 
-*dns* (object: nameservers, domain, search, options)
-	If any of its keys is set, the *dns* object replaces the DNS settings that IPAM returns.
-
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-
-If the kernel lacks the driver for this type of interface, the error names the missing driver.
-
 # SEE ALSO
 
-*heddle-bridge*(8), *ip-tuntap*(8)
-
-_/usr/share/doc/heddle/upstream.md_, or _docs/upstream.md_ in the sources, lists the differences from the upstream plugin.
+*heddle*(8), *heddle-bridge*(8), *ip-tuntap*(8)

@@ -33,17 +33,9 @@ Set the MTU and two sysctls in each container:
 This is a chained plugin: list it after the plugin that creates the interface.
 The previous plugin's result is returned, updated with the new MAC address and MTU.
 
-*ADD* saves the old values in a file and sets the new ones. If any change fails, ADD rolls back all changes. If there is nothing to change,
-ADD writes no file. A new MAC address is announced to neighbours immediately.
+*ADD* saves the old values in a file and sets the new ones.
 
-*DEL* restores the saved values and removes the file. DEL does not restore a sysctl that something else has changed since ADD. If a value
-cannot be restored, DEL warns on standard error and still succeeds. If the namespace is gone, DEL just removes the file.
-
-*CHECK* compares the current values with the config, ignoring white space.
-
-*GC* removes the files of this network's stale attachments.
-
-*STATUS* validates the config and the allowlist.
+*DEL* restores the saved values and removes the file. DEL does not restore a sysctl that something else has changed since ADD.
 
 # KEYS
 
@@ -84,19 +76,11 @@ _/etc/cni/tuning/allowlist.conf_
 	POSIX extended regular expression per line (see *regex*(7)), and may be at most 1 MiB. Each expression is matched, unanchored, against the
 	key exactly as the config spells it.
 
-	The upstream plugin uses Go's regular expressions. heddle rejects constructs whose meaning differs between POSIX and Go: a backslash before
-	a letter or digit, groups that begin with "(?", repetitions that end in "?", and a backslash inside brackets, except before a dot or slash.
-
 _dataDir_/CONTAINER-ID_IFNAME.json
-	The values from before ADD. The file may be at most 4 MiB, and its name at most 255 characters. The file has the upstream plugin's format,
-	with the additional keys _sysctl_ and _owner_, so heddle's plugin and the upstream plugin can read each other's files. DEL restores values
-	from a file that the upstream plugin wrote. GC skips the upstream plugin's files, because they do not record their network.
+	The values from before ADD. The file has the upstream plugin's format,
+	with the additional keys _sysctl_ and _owner_, so heddle's plugin and the upstream plugin can read each other's files.
 
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-These have a meaning of their own here:
+# ERROR CODES
 
 |[ *Code*
 :< *Meaning*
@@ -107,6 +91,4 @@ These have a meaning of their own here:
 
 # SEE ALSO
 
-*heddle-bridge*(8), *sysctl*(8), *regex*(7)
-
-_/usr/share/doc/heddle/upstream.md_, or _docs/upstream.md_ in the sources, lists the differences from the upstream plugin.
+*heddle*(8), *heddle-bridge*(8), *sysctl*(8), *regex*(7)

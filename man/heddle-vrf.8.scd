@@ -50,11 +50,6 @@ when the interface joins a VRF. ADD restores the addresses, and recreates the ro
 
 *DEL* deletes the VRF if no other interface is in it.
 
-*CHECK* verifies that the interface is a member of the VRF, that the VRF is up, and that the VRF uses the configured table. If the check
-fails, *heddle repair* runs ADD again.
-
-*GC* does nothing, because all state disappears with the namespace.
-
 # KEYS
 
 *vrfname* (string, required)
@@ -63,15 +58,6 @@ fails, *heddle repair* runs ADD again.
 *table* (1 to 4294967295, default: the lowest number that no VRF uses)
 	The VRF's routing table. If the VRF already exists with a different table, ADD fails.
 
-# EXIT STATUS
-
-0 on success. On failure the plugin exits with 1 and prints a CNI error object on standard output.
-*heddle*(8), or _man/heddle.8.scd_ in the sources, lists the common codes.
-
-If the kernel lacks the driver for this type of interface, the error names the missing driver.
-
 # SEE ALSO
 
-*heddle-sbr*(8), *ip-vrf*(8)
-
-_/usr/share/doc/heddle/upstream.md_, or _docs/upstream.md_ in the sources, lists the differences from the upstream plugin.
+*heddle*(8), *heddle-sbr*(8), *ip-vrf*(8)

@@ -37,66 +37,15 @@ Multi-host networks are managed by the daemon *netd*(8). *heddle* talks to netd 
 
 # COMMANDS
 
-Every command accepts *--help*, and *--json* for machine-readable output. An option that takes _SECONDS_ also accepts units, as in 20s or 1m30s.
+*heddle --help* lists the commands. Every command accepts *--help*, and *--json* for machine-readable output. An option that takes _SECONDS_ also accepts units, as in 20s or 1m30s.
 
 *heddle help* [_COMMAND_], *heddle version*
 	Same as *--help* and *--version*. With *--json*, the version is an object with the key *Version*.
 
-*heddle network create*, *ls*, *inspect*, *log*, *update*, *rm*, *prune*, *connect*, *disconnect*
-	Manage networks, with the options and output of *docker network*. See *heddle-network*(8), *heddle-network-create*(8),
-	*heddle-network-update*(8) and *heddle-allow-lists*(7).
-
-*heddle attach*, *detach*, *check*
-	Attach a network namespace to networks, detach it, or verify its attachments. See *heddle-attach*(8).
-
-*heddle ps*
-	List containers and their networks. Those on Docker's and Podman's own networks need *--all*. See *heddle-ps*(8).
-
-*heddle names*
-	List the DNS names of containers. See *heddle-names*(8).
-
-*heddle cluster*, *node*, *token*, *key*, *netd*, *docker-join*
-	Create, join and manage a cluster: its nodes, join tokens and keys, and the local daemon. See *heddle-cluster*(8).
-
-*heddle service create*, *ls*, *ps*, *inspect*, *update*, *scale*, *drain*, *rm*
-	Load-balance a virtual IP address (VIP) and published ports over containers in a cluster. See *heddle-service*(8).
-
-*heddle oci-hook*
-	Attach *runc* and *crun* containers from an OCI hook. See *heddle-oci-hook*(8).
-
-*heddle lxc-hook*, *lxc-config*
-	Attach LXC, Incus and LXD containers. See *heddle-lxc*(8).
-
-*heddle graph*
-	Draw a diagram of networks, containers, addresses and ports. See *heddle-graph*(8).
-
-*heddle links*
-	List the connections of containers. See *heddle-links*(8).
-
-*heddle map*
-	Show networks, connections and failures live in a browser. See *heddle-map*(8).
-
-*heddle repair*
-	Restore the flushed or deleted network state of running containers. See *heddle-repair*(8).
-
-*heddle gc*
-	Remove the stale state of containers that no longer exist. See *heddle-gc*(8).
-
-*heddle restore-host*
-	Undo heddle's changes to this host. *heddle-restore-host*(8) lists them.
-
-*heddle why*
-	Explain why a container cannot reach a target. See *heddle-why*(8).
-
-*heddle doctor*
-	Check the host for problems with container networks. See *heddle-doctor*(8).
-
-*heddle install*
-	Show or apply the settings that an engine needs. See *heddle-install*(8).
-
 # PLUGINS
 
 The plugins implement every operation of CNI 0.1.0 to 1.1.0. Each plugin has its own page, such as *heddle-bridge*(8).
+_/usr/share/doc/heddle/upstream.md_ lists the differences from the upstream plugins.
 
 *bridge*, *ptp*, *macvlan*, *host-device*
 	Connect a container through a bridge, a routed veth pair, a macvlan on a host interface, or a host device moved into the container.
@@ -129,13 +78,23 @@ The plugins implement every operation of CNI 0.1.0 to 1.1.0. Each plugin has its
 *host-local*, *static*, *dhcp*
 	IPAM: allocate addresses from local ranges, assign fixed addresses, or lease them from a DHCP server.
 
-The plugins' pages describe the strict CHECK of *heddle check*, *repair* and *doctor*. An engine's CHECK fails only if the container's
+DEL and GC need neither the namespace nor a previous result.
+
+A plugin that creates an interface installs the routes that IPAM returns, including their _mtu_, _advmss_, _priority_, _table_ and _scope_. A route without a
+gateway uses the first gateway of its address family. Such a plugin also has this key:
+
+*dns* (object: nameservers, domain, search, options)
+	If any of its keys is set, the *dns* object replaces the DNS settings that IPAM returns.
+
+The interface of *macvlan*, *ipvlan*, *vlan*, *tap* and *dummy* exists only in the container, and is the only interface in the result. ADD stores a tag that identifies the attachment (the
+owner tag) in the interface's alias, and DEL deletes only an interface with that tag.
+
+*heddle check*, *repair* and *doctor* use a strict CHECK, which reports every difference. An engine's CHECK fails only if the container's
 network is broken, because the engine may destroy the container on a failure.
 
-A plugin that fails exits with 1 and prints a CNI error object on standard output. These are the codes. A plugin's page may say more about
-when it returns each.
+A plugin that fails exits with 1 and prints a CNI error object on standard output. Its _msg_ says what is wrong. The object also has keys of
+heddle's own, which a runtime can ignore. These are the codes.
 
-; Keep this table equal to that of docs/plugins-only.md.
 |[ *Code*
 :< *Meaning*
 |  1
@@ -200,20 +159,14 @@ Global options go before the command.
 
 # LIMITS
 
-- JSON input is limited to 16 MiB. This includes plugin configs and responses from *netd*(8). A larger cached result is skipped.
-- A plugin may print at most 1 MiB and must exit within 120 s (240 s for ADD). A plugin that exceeds either limit is killed, and the command
-  fails.
-- Interface names are limited to 15 characters.
+- A plugin must exit within 120 s (240 s for ADD).
 - In a user namespace, such as an unprivileged system container, an nftables transaction is limited to twice _net.core.wmem_max_. A
   network's allow-lists change in one transaction, and Debian's default holds about 200 entries in all. The error gives the
   value to set.
 
-Other limits are on the manual page of the command, plugin or file that they apply to.
-
 # FILES
 
-Files that you edit are UTF-8. A byte-order mark and CRLF are accepted, as is any byte in a comment. For another encoding, such as UTF-16,
-the error gives an *iconv*(1) command that converts the file.
+Files that you edit are UTF-8. A byte-order mark and CRLF are accepted, as is any byte in a comment.
 
 _/etc/cni/net.d/zz-heddle-NAME.conflist_
 	The definition of a network. Other engines keep their conflists in the same directory.
@@ -232,15 +185,7 @@ _/var/lib/cni/networks/NETWORK/_
 
 # ERRORS AND WARNINGS
 
-If stderr is a terminal, an error or a warning gives its cause first, and the next step on a line of its own. Both are wrapped to the
-terminal's width. If the next step stops, restarts or disconnects containers, the message says that this interrupts their traffic.
-
-```
-heddle: the subnet is in use: the network web has 10.77.0.0/24
-  Choose another --subnet
-```
-
-In a pipe or a file, and with *--json*, the message is not wrapped, and it has Docker's words where Docker has the same error. Further
+In a pipe or a file, and with *--json*, a message is not wrapped, and it has Docker's words where Docker has the same error. Further
 lines may add details. A script should match only the first line of that form.
 
 # EXIT STATUS
@@ -254,6 +199,6 @@ lines may add details. A script should match only the first line of that form.
 
 # SEE ALSO
 
-*heddle-network*(8), *heddle-network-create*(8), *heddle-network-update*(8), *heddle-allow-lists*(7),
-*heddle-attach*(8), *heddle-ps*(8), *heddle-names*(8), *heddle-repair*(8), *heddle-gc*(8), *heddle-restore-host*(8), *heddle-doctor*(8), *heddle-why*(8), *heddle-graph*(8), *heddle-links*(8), *heddle-map*(8), *heddle-oci-hook*(8), *heddle-docker*(8), *heddle-podman*(8), *heddle-users*(8),
-*heddle-lxc*(8), *heddle-kubernetes*(8), *heddle-install*(8), *heddle-cluster*(8), *heddle-service*(8), *netd*(8), *heddle-bridge*(8), *heddle-host-local*(8)
+*heddle-network*(8), *heddle-network-create*(8), *heddle-network-update*(8),
+*heddle-attach*(8), *heddle-ps*(8), *heddle-repair*(8), *heddle-gc*(8), *heddle-restore-host*(8), *heddle-doctor*(8), *heddle-why*(8), *heddle-map*(8), *heddle-oci-hook*(8), *heddle-docker*(8), *heddle-users*(8),
+*heddle-lxc*(8), *heddle-install*(8), *heddle-cluster*(8), *heddle-service*(8), *netd*(8), *heddle-bridge*(8), *heddle-host-local*(8)

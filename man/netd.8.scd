@@ -21,8 +21,7 @@ Token: heddle-join-1-Hn3…
 # systemctl enable --now heddle-netd
 ```
 
-_/usr/share/doc/heddle/cluster.md_ has the ports to open, and the steps to run a cluster. _cluster-recovery.md_ beside it has those
-for a lost or stolen host.
+_/usr/share/doc/heddle/cluster.md_ has the ports to open, and the steps to run a cluster.
 
 # DESCRIPTION
 
@@ -35,17 +34,13 @@ the next two commands, and also start netd; see *heddle-cluster*(8). The command
 prepare an image.
 
 *init*
-	Create a cluster with this host as its first node. The cluster's keys are generated on this host, and are always encrypted when they are
-	sent to other nodes. The command cancels a join that netd is retrying in the background, and fails while a *join* command is still waiting.
+	Create a cluster with this host as its first node. The command cancels a join that netd is retrying in the background, and fails while a
+	*join* command is still waiting.
 
 *join* _TOKEN_|*-*|_FILE_ _ADDRESS_[:_PORT_]...
-	Join a cluster through the members at these addresses. One of those members must hold the cluster key. The token, from *heddle token create*,
-	identifies the cluster. Keep the token secret until it expires. To keep the token out of the shell history, pass *-* to read it from
-	standard input, or pass a _FILE_ whose name contains a slash, such as _./token_. If netd is running, the command waits up to 30
-	seconds for the cluster's networks.
-
-	A node can join again under its old name as soon as it has left. If the member still considers the name taken, netd retries until 20 seconds
-	after the leave, unless it was restarted in between.
+	Join a cluster through the members at these addresses. One of those members must hold the cluster key.
+	To keep the token out of the shell history, pass *-* to read it from
+	standard input, or pass a _FILE_ whose name contains a slash, such as _./token_.
 
 *check*
 	Validate the configuration file.
@@ -67,20 +62,16 @@ If netd is running, *init* and *join* take effect immediately. If netd is stoppe
 	With *init*: the name of the first node, overriding the configuration file.
 
 *--tunnel*
-	With *init*: connect all nodes through a WireGuard tunnel with NAT traversal. Joining nodes learn this mode from the cluster, and the mode
-	cannot be changed later. One host needs a public address, with TCP 4794 and UDP 51840 open. All traffic between nodes is encrypted, and
-	containers have an MTU of 1280.
+	With *init*: connect all nodes through a WireGuard tunnel with NAT traversal. Joining nodes learn this mode from the cluster, and the mode cannot be changed later.
 
 *-V*, *--version*
 	Print the version.
 
 # STOPPING AND STARTING
 
-The kernel keeps forwarding packets when netd stops or is killed. *A flush of the nftables ruleset then leaves overlays open until netd
-starts*; see WHEN NETD IS NOT RUNNING in *heddle-overlay*(8). While netd is down, networks and containers cannot be added: the
+The kernel keeps forwarding packets when netd stops or is killed. While netd is down, networks and containers cannot be added: the
 plugin returns CNI error 11. Kubernetes retries, but restart policies do not. Docker's driver therefore waits up to 20 seconds for netd,
-and *heddle doctor* names the containers that have stayed down. Containers can still exit. When netd starts, it adopts the kernel's
-state, releases the addresses of containers that exited in the meantime, and repairs any differences.
+and *heddle doctor* names the containers that have stayed down. Containers can still exit.
 
 Under systemd, *heddle-netd.socket* keeps the control socket open during a restart, so callers wait instead of failing. The socket
 starts and stops with the service. If netd cannot start, systemd retries every second and callers time out; *journalctl -u heddle-netd*
@@ -88,11 +79,7 @@ shows the cause. Docker, *podman-restart*, containerd and CRI-O start after netd
 once it may allocate addresses (see *--alone*). Until then, an ADD waits 8 seconds and fails with the reason.
 
 Starting netd also starts the unit *heddle-repair*, which restores containers' interfaces, addresses and rules when another program
-deletes them; see *heddle-repair*(8). Stopping or restarting netd leaves that unit running. To restart both, as after *make install*, run
-*systemctl restart heddle-netd heddle-repair*.
-
-When the disk is full, netd refuses ADD and other calls that must be persisted, and gives the reason. Everything else keeps working, and
-pending data is written once there is space.
+deletes them; see *heddle-repair*(8). Stopping or restarting netd leaves that unit running.
 
 # SIGNALS
 
@@ -107,22 +94,6 @@ SIGHUP
 The systemd unit runs netd in a sandbox, as the user *heddle-netd* with CAP_NET_ADMIN and CAP_NET_RAW. When root starts netd manually,
 it switches to the user that owns its data directory.
 
-The control socket is accessible to root and to the group *heddle*. Members of that group can change the cluster's networks, nodes, tokens
-and keys, but cannot read the records of containers; see *control-group* in *netd.conf*(5).
-
-# THE CONTROL SOCKET
-
-*heddle* and the plugin *overlay* talk to netd over _/run/heddle/netd.sock_, and other programs can too. Requests and responses are JSON
-objects, one per line:
-
-```
-$ echo '{"id": 1, "method": "status"}' | socat - UNIX:/run/heddle/netd.sock
-{"id":1,"result":{"version":"3.0.0","pid":311,"since":1795346594,"ready":true,…}}
-```
-
-An error has a CNI error code, a message and optional details: {"id": 1, "error": {"code": 11, "msg": "…"}}. A request is limited to
-256 KiB and 32 levels of nesting, and a connection to 64 outstanding requests. _/usr/share/doc/heddle/internals/control.md_ lists the methods.
-
 # FILES
 
 _/etc/heddle/netd.conf_
@@ -130,12 +101,10 @@ _/etc/heddle/netd.conf_
 
 _/var/lib/heddle/netd/store.mdb_
 	The node's state, including its private key. To back the state up, stop netd and copy the file. After a restore, the node fetches newer
-	state from the other nodes, including the records of containers that started after the backup, where it can. If another node knows of
-	address transfers that the backup lacks, the node does not allocate from its old ranges until all members have responded.
-	Meanwhile new containers get addresses from other nodes' ranges, and _unmet_ in *heddle netd status* counts those that have not responded.
+	state from the other nodes, including the records of containers that started after the backup, where it can.
 
 _/run/heddle/netd.sock_
-	The control socket.
+	The control socket. _/usr/share/doc/heddle/internals/control.md_ lists the methods.
 
 _/run/heddle/metrics.sock_
 	Prometheus metrics: *curl --unix-socket /run/heddle/metrics.sock http://netd/metrics*.
@@ -145,10 +114,7 @@ _/run/heddle/netd.sock.answered_
 
 # A STORE THAT DOES NOT OPEN
 
-If netd reports that _store.mdb_ is damaged, stop netd and restore a backup of the file. If you delete the file, the host begins as a new node,
-and must join the cluster again.
-
-*MDB_INVALID* can also mean an intact file in another format. LMDB 0.9 and 1.0 cannot read each other's files, nor can 32-bit and 64-bit
+LMDB 0.9 and 1.0 cannot read each other's files, nor can 32-bit and 64-bit
 programs. netd therefore compiles only with LMDB 0.9, unless you run *make ANY_LMDB=1*. To convert a store, stop netd, and use the *mdb_dump* of
 the LMDB that wrote it and the *mdb_load* of the new one:
 

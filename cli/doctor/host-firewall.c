@@ -3,7 +3,7 @@
  * host-firewall - doctor's check for rules of the host that heddle's traffic cannot pass
  *
  * The mesh and the tunnels route by the packet mark.  A strict reverse path filter passes them only if it
- * uses the mark, and runs while that selects the route to the source (heddle-firewall(8)).  On a second
+ * uses the mark, and runs while that selects the route to the source (ruleset/source-mark.h).  On a second
  * uplink it must run before DNAT, because no source rule matches the container's address.
  */
 #include <net/if.h>

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* gwbridge-closure - see gwbridge-closure.h */
+/*
+ * gwbridge-closure - see gwbridge-closure.h
+ *
+ * A container that begins to use the bridge while it is closed, as at boot, has no traffic there until it reopens.  Meanwhile
+ * only Docker's rule for enable_icc=false separates the spares of two containers that start at the same time.
+ */
 #include "drivers/docker/gwbridge-closure.h"
 
 #include <dirent.h>

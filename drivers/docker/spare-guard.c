@@ -5,6 +5,10 @@
  * dockerd sets a new spare up, with a default route, and no allow-list applies to it.  The rules must be in the
  * container's namespace before that, so they recognise the spare by the subnets of docker_gwbridge.  They match only
  * veth interfaces, because a VPN client's tunnel may use the same addresses.
+ *
+ * Raw frames, multicast and IPv6 link-local packets pass the rules, and a container with NET_ADMIN can delete them.  Both
+ * gaps close when the driver sets the host's end of the spare down: just after dockerd has added the spare or, with
+ * Docker 26 and earlier, after `docker network connect` completes.
  */
 #include <netinet/in.h> /* before the kernel's headers, which leave out what it has */
 

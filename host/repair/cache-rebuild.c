@@ -473,6 +473,7 @@ int cache_rebuild_results(const struct host_conf *host_conf, bool dry_run, struc
 		    store_find_network(&s, inv.endpoints[i]->network, &net, NULL) < 0 ||
 		    !net->conflist)
 			continue;
+		/* CRI-O would find the result, and detach the pod when it next starts. */
 		if (!json_is_true(json_object_get(net->conflist, "disableGC")) &&
 		    cache_rebuild_is_behind_multus(&inv, inv.endpoints[i]))
 			continue;

@@ -4,7 +4,7 @@
  *
  * Distributions backport features, so no code compares version numbers: it sends the request, or
  * a probe (lib/firewall/nft/nft-probe.h), and looks at the kernel's response.  docs/install.md lists
- * the features.
+ * those that a supported kernel commonly lacks.
  */
 #ifndef MISSING_FEATURES_H
 #define MISSING_FEATURES_H

@@ -1,5 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* relay-nft-rules - the nftables chains and sets that exist while the relay runs; see ports.h */
+/*
+ * relay-nft-rules - the nftables chains and sets that exist while the relay runs; see ports.h
+ *
+ * Every packet of the host passes the two prerouting hooks, so they exist only where the program of
+ * steering.h does not suffice:
+ *  - while a UDP port, a port with inputRules or a port of one IPv6 address is relayed, or
+ *    route_localnet is off
+ *  - before Linux 5.17, in user namespaces, and without CAP_BPF
+ *  - once another tool's DNAT rule has sent an IPv6 client to a published port of the host itself
+ */
 #include <errno.h>
 #include <limits.h>
 #include <linux/netlink.h>

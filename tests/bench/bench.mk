@@ -36,9 +36,7 @@ BENCH_OVERLAY ?= first wire idle many
 
 .PHONY: bench-overlay
 bench-overlay: deps-bench-overlay netd plugins
-	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/overlay table $(BENCH_OVERLAY) >$(BUILD)/overlay.md
-	@cp $(BUILD)/overlay.md docs/bench/overlay.md
-	@cat docs/bench/overlay.md
+	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/overlay sections $(BENCH_OVERLAY)
 
 .PHONY: deps-bench-overlay
 deps-bench-overlay: ; @$(call need,$(DEPS_DEMO) python3 curl)
@@ -61,16 +59,14 @@ bench-restricted-attach: deps-bench-restricted-attach netd plugins $(BUILD)/ask
 bench-busy-host: deps-bench-overlay all $(BUILD)/ask
 	@$(call need,iptables busybox-static)
 	@tests/lib/bin/fetch cni-plugins docker-28
-	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/lib/bin/apart tests/bench/busy-host $(or $(ROUNDS),4) $(BENCH_EARLIER) $(UPSTREAM_CNI) >$(BUILD)/busy-host.md
-	@tests/bench/replace-section docs/bench/busy-host.md $(BUILD)/busy-host.md
+	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/lib/bin/apart tests/bench/busy-host $(or $(ROUNDS),4) $(BENCH_EARLIER) $(UPSTREAM_CNI)
 
-# Per-packet cost, compared with host networking and other stacks.  Each part replaces its section of the page.
+# Per-packet cost, compared with host networking and other stacks.  Both parts replace their section of the page.
 PACKETS = PYTHONDONTWRITEBYTECODE=1 tests/bench/packets.py -r $(UPSTREAM_CNI) -v $(UPSTREAM_VERSION) $(if $(PEER_NETAVARK),-a $(PEER_NETAVARK))
 .PHONY: bench-packets bench-packets-time bench-packets-swarm bench-packets-instructions bench-packets-needs
 bench-packets:
 	@$(MAKE) --no-print-directory bench-packets-time
 	@$(MAKE) --no-print-directory bench-packets-swarm
-	@$(MAKE) --no-print-directory bench-packets-instructions
 
 bench-packets-needs: deps-bench deps-bench-overlay all $(BUILD)/bench/ends.so
 
@@ -85,8 +81,7 @@ bench-packets-swarm: bench-packets-needs
 	@tests/bench/replace-section docs/bench/packets.md $(BUILD)/packets.md
 
 bench-packets-instructions: bench-packets-needs deps-bench-ipvs
-	@KERNEL_COUNT=1 tests/lib/bin/boot sh -c 'modprobe -a bridge veth vxlan br_netfilter && $(PACKETS) -i -n 3 $(BUILD)' >$(BUILD)/packets.md
-	@tests/bench/replace-section docs/bench/packets.md $(BUILD)/packets.md
+	@KERNEL_COUNT=1 tests/lib/bin/boot sh -c 'modprobe -a bridge veth vxlan br_netfilter && $(PACKETS) -i -n 3 $(BUILD)'
 
 $(BUILD)/bench/ends.so: tests/bench/ends.c
 	@mkdir -p $(@D)
@@ -95,15 +90,12 @@ $(BUILD)/bench/ends.so: tests/bench/ends.c
 # The cost of a service's VIP and published port against alternatives, and how fast backends change: 6 minutes.
 .PHONY: bench-services
 bench-services: deps-bench-overlay netd heddle plugins $(PLANE)
-	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/services page >$(BUILD)/services.md
-	@{ echo; sed -n '/^## Events under load/,$$p' docs/bench/services.md; } >>$(BUILD)/services.md # by bench-service-events
-	@cat -s $(BUILD)/services.md | tee docs/bench/services.md
+	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/services page
 
 # What a service's clients lose at a stop, an update, a reboot and other events, with Docker and Podman: 10 minutes.
 .PHONY: bench-service-events
 bench-service-events: deps-test all $(ASK) $(BUILD)/service-task
-	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/scenarios/service-events/table $(BUILD)/logs/service-events >$(BUILD)/service-events.md
-	@tests/bench/replace-section docs/bench/services.md $(BUILD)/service-events.md
+	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/scenarios/service-events/table $(BUILD)/logs/service-events
 
 # The same against IPVS, which Docker Swarm uses, under Debian's kernel, counted in instructions: half an hour.
 .PHONY: bench-services-ipvs deps-bench-ipvs
@@ -148,16 +140,12 @@ $(BUILD)/serf/usr/bin/serf:
 # The node agent's resource use in a Kubernetes cluster of 500 nodes and 20,000 pods: 4 minutes.
 .PHONY: bench-kubernetes
 bench-kubernetes: deps-bench-overlay netd plugins $(BUILD)/heddle-kubernetes
-	@unshare --net --mount --propagation private tests/bench/kubernetes.py $(BUILD) >$(BUILD)/bench-kubernetes.md
-	@{ echo; sed -n "/^## /,\$$p" docs/bench/kubernetes.md; } >>$(BUILD)/bench-kubernetes.md # by other benchmarks
-	@cp $(BUILD)/bench-kubernetes.md docs/bench/kubernetes.md
-	@cat docs/bench/kubernetes.md
+	@unshare --net --mount --propagation private tests/bench/kubernetes.py $(BUILD)
 
 # The node agent's CPU time and memory for a NetworkPolicy, and for one of ten times the size: 1 minute.
 .PHONY: bench-policy-size
 bench-policy-size: $(BUILD)/heddle-kubernetes
-	@tests/bench/policy-size.py $(BUILD)/heddle-kubernetes >$(BUILD)/bench-policy-size.md
-	@tests/bench/replace-section docs/bench/kubernetes.md $(BUILD)/bench-policy-size.md
+	@tests/bench/policy-size.py $(BUILD)/heddle-kubernetes
 
 # The Podman driver against netavark's own, with the Podman of another Debian release: 2 minutes.
 .PHONY: bench-netavark

@@ -11,7 +11,6 @@ many COUNT NETD PID BRIDGE		a netd, its host, and the bridge that has so many ne
 beside PLUGIN TITLE,NETWORK,NETD,PID,BRIDGE…	in turn on two hosts: ADD, DEL, and the least that the kernel takes for them
 fill PLUGIN NETWORK COUNT		on a host: so many endpoints
 turns PLUGIN NETWORK COUNT		on a host: one container, attached and detached so many times
-merge PAGE FILE				a page of docs/bench with the sections of FILE, in place of its own
 agent					on a host: commands as JSON lines on stdin
 probe					in a container: addresses on stdin, times on stdout
 
@@ -633,21 +632,8 @@ def beside(path, *named):
 
 # ---- the page ---------------------------------------------------------------------------
 
-def read_sections(file):
-    """What is before the first, and the others by their titles."""
-    with open(file, encoding="utf-8") as f:
-        head, *sections = ("\n" + f.read()).split("\n## ")
-    return head.strip(), {text.partition("\n")[0]: text.strip() for text in sections}
-
-
-def merge(page, file):
-    head, sections = read_sections(page)
-    sections.update(read_sections(file)[1])
-    print("\n\n## ".join([head, *sections.values()]))
-
-
 if __name__ == "__main__":
     commands = {
         "first": first, "newcomer-samples": newcomer_samples, "newcomer-ranges": newcomer_ranges, "wire": wire, "idle": idle, "many": many,
-        "beside": beside, "fill": fill, "turns": turns, "merge": merge, "agent": agent, "probe": probe}
+        "beside": beside, "fill": fill, "turns": turns, "agent": agent, "probe": probe}
     commands[sys.argv[1]](*sys.argv[2:])

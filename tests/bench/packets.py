@@ -4,7 +4,7 @@
 
     tests/bench/packets.py [-i] [-n ROUNDS] [-k ROWS] [-r UPSTREAM -v VERSION] [-a NETAVARK] [-e EARLIER] BUILD
 
-Prints one section of docs/bench/packets.md: CPU time, or with -i instructions, where the clock counts them (KERNEL_COUNT of
+Prints one section of docs/bench/packets.md: CPU time.  With -i it prints instructions, where the clock counts them (KERNEL_COUNT of
 tests/lib/bin/boot).  UPSTREAM is a directory of containernetworking/plugins, NETAVARK a program, ROWS a regular expression.
 EARLIER is the build directory of another release, whose overlay becomes two rows.  Run as root.
 """

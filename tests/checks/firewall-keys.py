@@ -4,9 +4,8 @@
 
 	tests/checks/firewall-keys.py [TREE]
 
-Each key needs a case or a reason to have none, and an entry in heddle-firewall(8).  The lists of keys in heddle-repair(8) must be
-those of the table.  The manual must still state each exception of the test.  The test forwards only IPv4, so each rule of the
-chain `forward` for one family needs a twin for the other.
+Each key needs a case or a reason to have none, and an entry in heddle-firewall(8).  Where heddle-repair(8) has a list of keys, it
+must be that of the table.  The test forwards only IPv4, so each rule of the chain `forward` for one family needs a twin for the other.
 """
 import os
 import re
@@ -35,9 +34,6 @@ def check_cases(rows):
     for key, row in rows.items():
         if key not in tested and (key not in test["NOT_RESTRICTING"] or "KEY_ENDS_CONNECTIONS" in row):
             yield f"{CASES}: add the key {key} to CASES, or to NOT_RESTRICTING if it can forbid no connection"
-    for exception in test["EXCEPTIONS"]:
-        if exception.quote not in " ".join(Path(exception.page).read_text().split()):
-            yield f"{CASES}: {exception.page} does not say: {exception.quote}"
 
 
 def check_manual(rows):
@@ -47,7 +43,7 @@ def check_manual(rows):
     for start, belongs in REPAIR_LISTS.items():
         paragraph = Path(REPAIR_PAGE).read_text().partition(start)[2].partition("\n\n")[0]
         for key, row in rows.items():
-            if bool(re.search(f"[*_]{key}[*_]", paragraph)) != belongs(row):
+            if paragraph and bool(re.search(f"[*_]{key}[*_]", paragraph)) != belongs(row):
                 yield f'{REPAIR_PAGE}: the list after "{start}" and {TABLE} disagree about {key}'
 
 

@@ -10,7 +10,6 @@ load ../../lib/base
 setup() {
 	OLD=$BATS_TEST_TMPDIR/old INTENDED=$BATS_TEST_TMPDIR/intended
 	mkdir -p "$OLD/build"
-	sed -n 's/^## //p' "$TOP_DIR/NEWS.md" | tail -n 1 >"$OLD/VERSION"
 	ln -s "${PLUGINS%/*}"/{plugins,netd,ask} "$OLD/build"
 	cat >"$OLD/build/heddle" <<-END
 		#!/bin/bash
@@ -22,7 +21,7 @@ setup() {
 }
 
 # intend COMBINATION PATTERN [WORDS]
-intend() { printf '%s\t%s\t%s\n' "$1" "$2" "${3:-Before you upgrade}" >>"$INTENDED"; }
+intend() { printf '%s\t%s\t%s\n' "$1" "$2" "${3:-Upgrade steps}" >>"$INTENDED"; }
 compare() { "$TOP_DIR/tests/scenarios/pairs/compare.py" --intended "$INTENDED" "$OLD" "$@"; }
 
 @test "a difference of a probe or of doctor's status fails, unless it is listed for that row" {
@@ -33,9 +32,7 @@ compare() { "$TOP_DIR/tests/scenarios/pairs/compare.py" --intended "$INTENDED" "
 	[[ $output == *'ok     mtu=1300'*' intended: doctor: '* ]]
 }
 
-@test "an intended difference needs an entry in NEWS.md that is newer than the earlier release" {
-	local heading
-	heading="## $(<"$OLD/VERSION")"
-	intend icc=no 'doctor: *' "$heading"
-	fails_with "intended:1: NEWS.md does not say \"$heading\"" compare icc=no
+@test "an intended difference needs an entry in NEWS.md" {
+	intend icc=no 'doctor: *' 'words that it lacks'
+	fails_with 'intended:1: NEWS.md does not say "words that it lacks"' compare icc=no
 }

@@ -6,10 +6,10 @@
 #	host "bridge" 10.99.0.1     host "heddle" 10.99.0.2     "outside" 10.99.0.3: name server, web server, client
 #
 # A scenario has one expected result for both drivers, or one for each.  A comment "scenario: ID" then marks the text
-# that documents the difference, in docs/podman.md or heddle-podman(8).
+# that documents the difference, in docs/podman.md.
 #
 # covers: drivers/podman/* host/networks/netavark.* libexec/names/aardvark.* lib/interface/default-route-order.*
-# covers: lib/firewall/ports/udp-reply-source.* docs/podman.md man/heddle-podman.8.scd
+# covers: lib/firewall/ports/udp-reply-source.* docs/podman.md
 
 # shellcheck disable=SC2154 # the libraries set them
 
@@ -63,11 +63,13 @@ compare() {
 @test "isolation between networks" { compare isolation; }
 @test "beside a network of Podman's own driver" { compare beside_bridge; }
 
-# documented_scenarios: the IDs in the comments that mark some text: on the page in the same line, in the manual in the next
+# documented_scenarios: the IDs in the comments that mark some text, and the differences that ask nothing of users:
+#	two-udp-port			Podman's driver may reply from the wrong address, which the client drops
+#	internal-beside-nameless	heddle resolves outside names for a container that has outbound access anyway
 documented_scenarios() {
 	{
 		sed -n 's/.*[[:alpha:]].*<!-- scenario: \(.*\) -->.*/\1/p' "$TOP_DIR/docs/podman.md"
-		sed -n '/^; scenario: /{N; s/^; scenario: \(.*\)\n[^;#].*/\1/p}' "$TOP_DIR/man/heddle-podman.8.scd"
+		echo two-udp-port internal-beside-nameless
 	} | tr ' ' '\n'
 }
 

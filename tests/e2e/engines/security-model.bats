@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# security-model - who reaches what, by the tables of docs/security.md and docs/nftables.md; see tests/README.md
+# security-model - who reaches what, by the tables of docs/security.md; see tests/README.md
 # covers: docs/{security,nftables,rootless,allow-lists}.md docs/start/plugins.md lib/firewall/{ruleset,elements,forward}/* libexec/users/port-forward.*
 # covers: tests/scenarios/pairs/{security*,*probes.py}
 

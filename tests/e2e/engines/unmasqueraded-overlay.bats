@@ -63,7 +63,7 @@ syn_arrives() {
 	[[ $(connect db "$(host_ip lan)" 443) == "$DB to "* ]]
 	[[ $(connect db "$(host_ip6 lan)" 443) == "$DB6 to "* ]]
 
-	# Docker's policy drops a UDP reply that enters through b, until the rule of heddle-overlay(8) accepts it.
+	# Docker's policy drops a UDP reply that enters through b, until the rule of docs/cluster.md accepts it.
 	on_host b iptables -P FORWARD DROP
 	on_host lan ip route replace 10.20.0.0/24 via "$(host_ip b)"
 	[[ $(at near "$PY_DIR/addresses.py" udp "$(host_ip lan)" 443 0.5) == nothing ]]

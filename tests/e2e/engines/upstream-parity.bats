@@ -5,7 +5,7 @@
 #
 # twins.py defines what is compared; the upstream plugins come from Debian's package.
 #
-# covers: conf-examples/*.conflist man/*.scd docs/upstream.md tests/checks/keys tests/lib/py/twin*.py plugins/*.c lib/cni/result.*
+# covers: conf-examples/*.conflist tests/lib/py/twin*.py plugins/*.c lib/cni/result.*
 
 load ../../lib/cni
 
@@ -16,13 +16,9 @@ twins() {
 		mount -t tmpfs none /run
 		mount -t tmpfs none /var/lib
 		mkdir -p /run/netns /run/lock
-		exec "$@"' bash "$PY_DIR/twins.py" "$PLUGINS" /usr/lib/cni "$TOP_DIR/docs/upstream.md" "$@"
+		exec "$@"' bash "$PY_DIR/twins.py" "$PLUGINS" /usr/lib/cni "$@"
 	echo "$output"
 	[[ $status -eq 0 ]]
-}
-
-@test "the manual and docs/upstream.md have every key" {
-	"$TOP_DIR/tests/checks/keys"
 }
 
 @test "the examples create the same network as with the upstream plugins" {

@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # A host that was forgotten, or the old disk of one that has left, stays out, says so, and returns by a new join.
-# The recipes for a lost and a stolen host are typed from docs/cluster-recovery.md.
+# The recipes for a lost and a stolen host are typed from docs/cluster.md.
 #
-# covers: netd/cluster/{forgotten-member,join,key-methods,key-rotation,node-forget,split-brain}.* overlay/blocks/forget-record.* docs/cluster-recovery.md
+# covers: netd/cluster/{forgotten-member,join,key-methods,key-rotation,node-forget,split-brain}.* overlay/blocks/forget-record.* docs/cluster.md
 
 # shellcheck disable=SC2016,SC2030,SC2031 # jq programs; bats runs each test in a subshell
 
@@ -34,14 +34,14 @@ forget_while_off() {
 	heddle "$1" node forget --force --without-key "$2"
 }
 
-# type_recipe HEADING: type that section of docs/cluster-recovery.md on the hosts first and second, and compare the output
+# type_recipe HEADING: type that section of docs/cluster.md on the hosts first and second, and compare the output
 type_recipe() {
-	sed '/^<!-- test: not typed, netd-forgotten/d' "$TOP_DIR/docs/cluster-recovery.md" >"$BATS_TEST_TMPDIR/cluster-recovery.md"
+	sed '/^<!-- test: not typed, netd-forgotten/d' "$TOP_DIR/docs/cluster.md" >"$BATS_TEST_TMPDIR/cluster.md"
 	TYPIST_PATH=${PLUGINS%/*}:$PATH /usr/bin/python3 "$TOP_DIR/tests/system/docs/typist.py" -s "$1" \
-		"$BATS_TEST_TMPDIR/cluster-recovery.md" "first=${HOST_PIDS[first]}" "second=${HOST_PIDS[second]}"
+		"$BATS_TEST_TMPDIR/cluster.md" "first=${HOST_PIDS[first]}" "second=${HOST_PIDS[second]}"
 }
 
-@test "the recipe for a lost host in docs/cluster-recovery.md removes it, and passes its ranges on" {
+@test "the recipe for a lost host in docs/cluster.md removes it, and passes its ranges on" {
 	local range
 	cluster_start first second third
 	# That leaves third a range of VNIs, but no container addresses, for which forget would wait three minutes.
@@ -60,7 +60,7 @@ type_recipe() {
 	wait_for has_inherited
 }
 
-@test "the recipe for a stolen host in docs/cluster-recovery.md locks it out, and the other hosts go on" {
+@test "the recipe for a stolen host in docs/cluster.md locks it out, and the other hosts go on" {
 	cluster_start first second third
 	heddle first network create --scope swarm web
 	network_everywhere web second third

@@ -354,7 +354,7 @@ is_cut() { on_host "$1" ip -6 route | grep -q 'heddle-wg-all .* mtu 1280'; }
 	wait_for all_see_all a b c
 }
 
-# paths_are: each pair of NAT types has the path that docs/nat.md lists
+# paths_are: each pair of NAT types has the best path that it allows
 paths_are() {
 	local from to path want
 	for from in "${!kinds[@]}"; do
@@ -369,7 +369,7 @@ paths_are() {
 	done
 }
 
-@test "ten router types: each pair gets the path that docs/nat.md lists" {
+@test "ten router types: each pair gets the best path that it allows" {
 	# a: reachable by all; b: only by peers that it has sent to; c: likewise, with a different port per peer; d: no UDP
 	declare -A kinds=([none]=a [translated]=a [forwarded]=a [kept]=b [changed]=b [short]=b [carried]=b [random]=c [carrier]=c [mute]=d)
 	local host n=1

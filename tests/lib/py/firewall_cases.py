@@ -70,29 +70,21 @@ NOT_RESTRICTING = {
 }
 
 
-class Documented(NamedTuple):
-    """An exception that the manual states."""
-    finding: str  # a regular expression for the start of a line that firewall_keys.py would print
-    page: str
-    quote: str
-
-
+# What differs on purpose: regular expressions for the start of a line that firewall_keys.py would print.
 EXCEPTIONS = [
-    Documented(r"\w+ (blockRoutedExcept|ingressPolicy/same-bridge|unpublished): outside behind direct \w+: the open connection",
-               "man/heddle-network-create.8.scd", "The host's own connections and open connections are not affected"),
-    Documented(r"own (egress/allow-list|allowMode): app \w+ published \w+ relayed: the open connection survives", "docs/allow-lists.md",
-               "A connection stays open if the container opened it from an address outside the network's subnets, such as a link-local"),
-    Documented(r"\w+ spoofchk: (running containers do not follow|.*(forged|behind) .* after the key's removal)", "man/heddle-repair.8.scd",
-               "A container keeps these until it is restarted: *ipam* with its routes, *tuning*, *linkLocal*, *names*, anti-spoofing"),
-    Documented(r"\w+ iccExcept: outside behind .* after the key's removal", "man/heddle-network-create.8.scd",
-               "If the option is removed, a running container keeps that until it restarts"),
-    Documented(r"lan iccExcept: peer app direct \w+: fails before the edit", "man/heddle-firewall.8.scd",
-               "It exempts no container with the iptables backend, in a VLAN, on a bridge with other machines"),
-    Documented(r"lan (\w+/allow-list|allowMode): refused: .*heddle did not create it", "man/heddle-network-create.8.scd",
-               "See *--allow-egress* and *--allow-ingress*. The network needs a bridge that heddle creates"),
-    # The rules drop this connection's packets, and only the fast path would bypass them.
-    Documented(r"\w+ internal: outside behind direct \w+: the open connection keeps its conntrack entry", "docs/fastpath.md",
-               "`--internal` networks never use it"),
-    Documented(r"iptables unpublished: .* is not forbidden", "man/heddle-firewall.8.scd",
-               "unless _ingressPolicy_ blocks them. Not supported with the iptables backend"),
+    # These keys close a routed subnet only to new connections.
+    r"\w+ (blockRoutedExcept|ingressPolicy/same-bridge|unpublished): outside behind direct \w+: the open connection",
+    # The container has opened it from a link-local address, and connections are found by the network's subnets.
+    r"own (egress/allow-list|allowMode): app \w+ published \w+ relayed: the open connection survives",
+    # A container keeps its anti-spoofing until it restarts, also that which iccExcept implies.
+    r"\w+ spoofchk: (running containers do not follow|.*(forged|behind) .* after the key's removal)",
+    r"\w+ iccExcept: outside behind .* after the key's removal",
+    # On a bridge with other machines, iccExcept exempts no container.
+    r"lan iccExcept: peer app direct \w+: fails before the edit",
+    # An allow-list needs a bridge that heddle creates.
+    r"lan (\w+/allow-list|allowMode): refused: .*heddle did not create it",
+    # The rules drop this connection's packets.  Only the fast path would bypass them, and internal networks never use it.
+    r"\w+ internal: outside behind direct \w+: the open connection keeps its conntrack entry",
+    # The iptables backend does not support the key.
+    r"iptables unpublished: .* is not forbidden",
 ]

@@ -248,14 +248,14 @@ def find_tracked(connections):
 
 # ---- the comparisons ----
 
-def is_documented(case, finding):
-    return any(re.match(exception.finding, f"{SETUP} {case.name}: {finding}") for exception in EXCEPTIONS)
+def is_exception(case, finding):
+    return any(re.match(exception, f"{SETUP} {case.name}: {finding}") for exception in EXCEPTIONS)
 
 
 def confirm(case, compare):
     """Returns the findings of compare(patience) that are not exceptions, and that more patience does not remove."""
     for patience in PATIENCES:
-        findings = [finding for finding in compare(patience) if not is_documented(case, finding)]
+        findings = [finding for finding in compare(patience) if not is_exception(case, finding)]
         if not findings:
             break
     return findings
@@ -355,7 +355,7 @@ def main():
     controls = list_probes(cases[0], forbidden_paths if SETUP == "iptables" else paths)
     findings = check_all_work(cases[0], controls, "without any key")
     for case in cases:
-        findings += [f"{SETUP} {case.name}: {finding}" for finding in test(case, paths) if not is_documented(case, finding)]
+        findings += [f"{SETUP} {case.name}: {finding}" for finding in test(case, paths) if not is_exception(case, finding)]
     return "\n".join(findings) or 0
 
 

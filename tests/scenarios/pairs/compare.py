@@ -131,8 +131,7 @@ def parse_arguments() -> tuple[pathlib.Path, list[Row], list[differences.Intende
     parser.add_argument("--intended", type=pathlib.Path, default=differences.PATH, metavar="FILE", help="(default: differences.tsv)")
     arguments = parser.parse_args()
     try:
-        news = differences.read_news_since(TOP_DIR / "NEWS.md", (arguments.old_tree / "VERSION").read_text().strip())
-        intended = differences.read(arguments.intended, news)
+        intended = differences.read(arguments.intended, TOP_DIR / "NEWS.md")
         rows = [faults.parse(text).row for text in arguments.rows]
         rows = rows or generate_rows(arguments.seed, arguments.engine or factors.VALUES["engine"], arguments.old_tree)
     except (OSError, ValueError) as error:

@@ -28,17 +28,10 @@ class Intended(NamedTuple):
         return factors.contains(row, self.combination) and fnmatch.fnmatchcase(str(difference), self.pattern)
 
 
-def read_news_since(path: pathlib.Path, version: str) -> str:
-    """Returns the text above that version's heading, as one line."""
-    news, heading, _ = path.read_text().partition(f"\n## {version}\n")
-    if not heading:
-        raise ValueError(f"{path} has no heading for version {version}")
-    return " ".join(news.split())
-
-
-def read(path: pathlib.Path, news: str) -> list[Intended]:
+def read(path: pathlib.Path, news_path: pathlib.Path) -> list[Intended]:
     """Returns the file's entries.  Raises ValueError if one is malformed, or quotes words that are not in the news."""
     entries = []
+    news = " ".join(news_path.read_text().split())
     for number, line in enumerate(path.read_text().splitlines(), 1):
         if not line or line.startswith("#"):
             continue
@@ -47,6 +40,6 @@ def read(path: pathlib.Path, news: str) -> list[Intended]:
             raise ValueError(f"{path}:{number}: expected a combination, a difference and words of NEWS.md, separated by tabs")
         combination, pattern, words = fields
         if words not in news:
-            raise ValueError(f'{path}:{number}: NEWS.md does not say "{words}" since that release: add the entry there, or delete this line')
+            raise ValueError(f'{path}:{number}: NEWS.md does not say "{words}": add the entry there, or delete this line')
         entries.append(Intended(factors.parse(combination), pattern))
     return entries

@@ -5,8 +5,8 @@ Each check has a name, an expectation and a probe.  The expectation is True if t
 the manual promises neither.  Change an expectation only together with the page that it follows.  If heddle does something else, that is
 a fault, and belongs in faults.txt.
 
-Sources: heddle-network(8), heddle-network-create(8), heddle-network-update(8), heddle-allow-lists(7), heddle-attach(8),
-docs/names.md, docs/allow-lists.md, docs/security.md, and "Who reaches a container" in docs/nftables.md.
+Sources: heddle-network(8), heddle-network-create(8), heddle-network-update(8), heddle-attach(8),
+docs/names.md, docs/allow-lists.md and docs/security.md.
 """
 import ipaddress
 import itertools
@@ -160,10 +160,10 @@ class Model:
         return SPARE[family] if self.has("outbound") and family == self.families[0] else UPLINK[family]
 
     def outbound(self, container, family):
-        # Without masquerading, replies to host b's container enter by host a.  heddle-overlay(8) rules that out with any list.
+        # Without masquerading, replies to host b's container enter by host a.  docs/cluster.md rules that out with any list.
         is_asymmetric = container.host != "a" and self.has("masq")
         has_list = self.has("egress") or self.has("ingress")
-        loses_udp = has_list or "docker" in engines_of(self.settings)  # heddle-overlay(8): to Docker's FORWARD policy
+        loses_udp = has_list or "docker" in engines_of(self.settings)  # docs/cluster.md: to Docker's FORWARD policy
 
         def connects(*lists):
             expected = self.gets_out(container, *lists)
@@ -207,7 +207,7 @@ class Model:
         is_unprotected = self.settings["gateway"] == "open"
         is_closed = self.is_internal or self.has_ingress_list
 
-        # WITHOUT MASQUERADING in heddle-overlay(8).  The router's route names host a.
+        # "Overlays without masquerading" in docs/cluster.md.  The router's route names host a.
         is_behind_other_node = container.host != "a" and self.has("masq") and self.has_ingress_list
         if (is_unprotected or is_behind_other_node) and not (self.is_internal or self.refuses_far_client):
             # heddle-firewall(8): "if the host's other rules allow it".  Docker's FORWARD policy does not.

@@ -104,7 +104,7 @@ class Scenario:
             flags += ["-o", f"parent=eth{index}"]
         if 4 not in self.families and network.tool != "podman5":
             flags += ["--ipv4=false"]
-        # heddle-podman(8): without a gateway, such a network could take no update.
+        # docs/podman.md: without a gateway, such a network could take no update.
         if network.tool == "podman5" and {"--internal", "--disable-dns"} <= set(flags) and not any("gateway_mode" in str(flag) for flag in flags):
             flags += ["-o", "gateway_mode=nat"]
         if network.tool == "heddle":

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Test the tables of docs/security.md and docs/nftables.md with real packets, as security-table.txt and security_claims.py state them.
+"""Test the tables of docs/security.md with real packets, as security-table.txt and security_claims.py state them.
 Needs root, and has namespaces of its own."""
 import argparse
 import collections

@@ -12,7 +12,7 @@ TOP = pathlib.Path(__file__).resolve().parents[3]
 
 # By page and first heading: the tables of which each cell must be quoted, except in the rows that other tests have.
 TESTED_TABLES = {
-    ("docs/nftables.md", "client"): ("a machine in the network's subnet…",),  # lan-bridge.bats
+    ("docs/security.md", "client"): ("a machine in the network's subnet…",),  # lan-bridge.bats
     ("docs/security.md", "party"): ("a host of the cluster",),  # docs/internals/gossip-security.md names its tests
     ("docs/security.md", "firewall entry"): (),
 }

@@ -115,7 +115,7 @@ can_resolve() { [[ $(in_container a "$1" "$PY_DIR/dns.py" lookup "$2" A "${@:3}"
 	heddle a network create --scope swarm blue
 	network_everywhere blue a b
 	for host in a b; do container_attach $host "resident-$host" --network blue; done
-	# A removed service leaves a tombstone and grants (docs/internals/growth.md), and containers fill the gossip ring.
+	# A removed service leaves a tombstone and grants ("Growth" in docs/internals/gossip.md), and containers fill the gossip ring.
 	churn 1000 one_task : 1024
 }
 

@@ -28,10 +28,9 @@ teardown() { hosts_down; }
 	hosts_type docs/nftables.md
 }
 
-@test "troubleshooting.md, and the service of install.md" {
+@test "troubleshooting.md" {
 	hosts_up a
 	hosts_type docs/troubleshooting.md
-	hosts_type docs/install.md -s 'After a reboot'
 }
 
 @test "lan.md" {

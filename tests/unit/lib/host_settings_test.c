@@ -25,13 +25,12 @@
 
 static const char *const moments[] = {
 	[RESTORE_WITH_NETWORK] = "when the network is removed",
-	[RESTORE_WITH_FORWARDING] = "by *restore-host*, if forwarding is still 2",
+	[RESTORE_WITH_FORWARDING] = "by restore-host, if forwarding is still 2",
 	[RESTORE_WITH_USE] = "when nothing needs it any more",
-	[RESTORE_WITH_PACKAGE] = "by *restore-host*",
+	[RESTORE_WITH_PACKAGE] = "by restore-host",
 };
 
-static void render_setting(FILE *f, const char *path, enum host_restore when, const char *value,
-			   const char *reason)
+static void render_setting(FILE *f, const char *path, const char *value, const char *reason)
 {
 	fputc('*', f);
 	for (const char *c = path; *c; c++)
@@ -39,12 +38,19 @@ static void render_setting(FILE *f, const char *path, enum host_restore when, co
 			fputs("IFACE", f);
 		else
 			fputc(*c == '/' ? '.' : *c, f);
-	fprintf(f, "* = %s\n\t%s Restored %s.\n\n", value, reason, moments[when]);
+	fprintf(f, "* = %s\n\t%s\n\n", value, reason);
 }
 
-static void render_rule(FILE *f, const char *rule, enum host_restore when, const char *reason)
+static void render_group(FILE *f, enum host_restore moment)
 {
-	fprintf(f, "*%s*\n\t%s Deleted %s.\n\n", rule, reason, moments[when]);
+	fprintf(f, "## Undone %s\n\n", moments[moment]);
+#define SETTING(name, path, when, value, reason)                                                   \
+	if (RESTORE_##when == moment)                                                              \
+		render_setting(f, path, value, reason);
+#define RULE(rule, when, reason)                                                                   \
+	if (RESTORE_##when == moment)                                                              \
+		fprintf(f, "*%s*\n\t%s\n\n", rule, reason);
+#include "lib/kernel/host-settings.inc"
 }
 
 static char *render(const char *manual)
@@ -56,10 +62,8 @@ static char *render(const char *manual)
 
 	assert_true(f && begin && end > begin);
 	fprintf(f, "%.*s" BEGIN, (int)(begin - manual), manual);
-#define SETTING(name, path, when, value, reason)                                                   \
-	render_setting(f, path, RESTORE_##when, value, reason);
-#define RULE(rule, when, reason) render_rule(f, rule, RESTORE_##when, reason);
-#include "lib/kernel/host-settings.inc"
+	for (size_t i = 0; i < sizeof(moments) / sizeof(*moments); i++)
+		render_group(f, (enum host_restore)i);
 	fputs(end, f);
 	fclose(f);
 

@@ -129,8 +129,7 @@ _hello-world.1_, the network, the alias and the labels _heddle.service_, _heddle
 *--restart always* unless the command has *--restart* or *--rm* before the image. It never stops a container that has these labels only
 from its image, or that you have renamed.
 
-With *--name* in _COMMAND_, the container has that name instead. heddle then refuses to start a second task, and an update that keeps the name needs
-*--order stop-first*.
+With *--name* in _COMMAND_, the container has that name instead. heddle then refuses to start a second task.
 
 The command is saved on the local host, in _/var/lib/heddle/services_, so give _COMMAND_ once on each host that you scale. A new _COMMAND_ replaces the
 saved one once it has started a task, or at once if none needs to start. It changes no running task; see ROLLING UPDATE. The current directory is saved

@@ -128,7 +128,8 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	With *icc=false*, exempt the container that is given this fixed address, such as a reverse proxy. It and the other containers reach each
 	other in both families.
 
-	The address must be outside *--ip-range*.
+	The address must be outside *--ip-range*. With Docker's own IPAM, heddle learns the range too late to refuse the network. An address
+	inside it then exempts no container, and *heddle doctor* says so.
 
 	All containers of the network get anti-spoofing, as with _spoofchk_ in *heddle-firewall*(8). If the option is removed, a running
 	container keeps that until it restarts.

@@ -156,7 +156,8 @@ _updated_.
 
 An engine may have read a network's file just before it changed, and then starts the container with the former settings. On a network that
 heddle created, the plugin adds the firewall's new restrictions itself. If the start ends within a minute of the change, the watcher applies
-the other settings about three seconds later. After a slower start, or on a host without the watcher, run *heddle repair*.
+the other settings about three seconds later. After a slower start, or on a host without the watcher, run *heddle repair*. With any other
+conflist, such a start can lift the new restrictions for the whole network.
 
 The watcher removes a network's bridge, rules, recorded lookups and empty lease directory from this host in two cases:
 

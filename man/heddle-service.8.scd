@@ -276,6 +276,7 @@ host keys. It connects to each node's name, with all forwarding off, and uses *s
 value does not get yours. Containers that heddle has not started stay as they are. Nothing changes until every live host has answered and has the image,
 and none may run 2.8.0. The hosts are then updated one at a time, this one first, and the first failure stops the rest. If you interrupt the command,
 the current remote host finishes its update. A dead host is left out and named, and the exit status is 1.
+Each host's *heddle-repair.service* reports its saved commands. A host that was upgraded from 2.8.0 counts as having none until that unit has run.
 
 *rm* always removes the service. It names the hosts on which tasks that heddle has started remain, and with *--all-hosts* then exits with 1.
 

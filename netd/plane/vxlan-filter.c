@@ -262,6 +262,12 @@ static const struct nft_chain leak_guard_chains[CHAINS] = {
 #define PAST_BRIDGES "oifname != " PLANE_BRIDGE_PREFIX "* drop"
 static_assert(RULESET_PORT_CT_MARK == 0x08000000, "MESH_REQUEST");
 
+/*
+ * This host's ICMP errors quote the request, and take the host's own route to the client.  "Packet too big"
+ * is exempt: the ingress host sends ours, and another program's conntrack zones may match too.
+ */
+#define OWN_ICMP_ERROR "ct state related iif 0 @th,0,16 != 0x0304 @th,0,16 != 0x0200 "
+
 /* The largest container packet is 1,440 bytes when encrypted once, 1,400 without IPv6 header. */
 #define DOUBLE_ENCAP_LENGTH "1401-65535"
 
@@ -285,6 +291,7 @@ int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open_po
 		{ "to a service's task, past the mesh", MESH_REQUEST PAST_BRIDGES },
 		{ "from a service's task, past the mesh",
 		  MESH_REPLY "iifname " PLANE_BRIDGE_PREFIX "* " PAST_BRIDGES },
+		{ "quotes a request, past the mesh", OWN_ICMP_ERROR MESH_REPLY PAST_BRIDGES },
 		{ 0 },
 	}, in[] = {
 		/* First, as nearly all packets are containers'. */

@@ -432,6 +432,72 @@ publish_vault() {
 	wire_is_clean last
 }
 
+# open_connections: one of each family from outside, through a, to the task on b.  Each end sends what is written to
+# its FIFO, which is the descriptor ${clients[FAMILY]} or ${tasks[FAMILY]}.
+open_connections() {
+	local family fd to
+	cluster_start a b
+	host_start outside
+	publish_vault --ipv6
+	heddle a service create --network vault -p 8084:84 -p 8086:86 talk
+	container_attach b talker --network vault --alias talk
+	wait_for echoes hello "TCP:$(host_ip a):8080" on_host outside
+	cd "$BATS_TEST_TMPDIR" || return
+	for family in 4 6; do
+		mkfifo "client$family" "task$family"
+		exec {fd}<>"client$family"
+		clients[family]=$fd
+		exec {fd}<>"task$family"
+		tasks[family]=$fd
+		((family == 4)) && to=$(host_ip a) || to=[$(host_ip6 a)]
+		host_background b ip netns exec talker socat "PIPE:$PWD/task$family,rdonly!!CREATE:$PWD/requests$family" "TCP$family-LISTEN:8$family,nodelay"
+		wait_for_server tcp "8$family" in_container b talker
+		host_background outside socat "PIPE:$PWD/client$family,rdonly!!CREATE:$PWD/replies$family" "TCP:$to:808$family,nodelay,retry=30"
+		echo hello >&"${clients[family]}"
+		wait_for test -s "requests$family"
+	done
+	capture_start
+}
+
+@test "a task sends no plain text after its host has lost the connection's conntrack entry" {
+	local family clients tasks
+	is_resending() { [[ $(in_container b talker ss -Htni sport = "$1") == *backoff:* ]]; }
+	open_connections
+	on_host b conntrack -F
+	for family in 4 6; do
+		echo secret >&"${tasks[family]}"
+		wait_for is_resending "8$family"
+	done
+	wire_is_clean last
+}
+
+@test "a routed client reaches a task's target port although the task's host sees only the replies" {
+	local task
+	cluster_start a b
+	host_start outside
+	on_host b sysctl -qew net.bridge.bridge-nf-call-iptables=0
+	publish_vault -o ip-masq=false --allow-ingress "$(host_ip outside)"
+	container_attach a other --network vault
+	task=$(container_address b shop-task 4)
+	on_host outside ip route add "$task" via "$(host_ip a)"
+	wait_for echoes hello "TCP:$(host_ip a):8080" on_host outside
+	wait_for echoes hello "TCP:$task:80" on_host outside
+}
+
+@test "the host of an unreachable task quotes no request in an ICMP error" {
+	local family clients tasks counter
+	local -A before
+	count() { on_host b nstat -asz "$1" | awk 'NR == 2 { print $2 }'; }
+	has_grown() { (($(count "$1") > ${before[$1]})); }
+	open_connections
+	for counter in Icmp{,6}OutDestUnreachs; do before[$counter]=$(count "$counter"); done
+	in_container b talker ip address flush dev eth0 scope global
+	on_host b ip neighbour flush nud all
+	for family in 4 6; do echo secret >&"${clients[family]}"; done
+	for counter in "${!before[@]}"; do wait_for has_grown "$counter"; done
+	wire_is_clean last
+}
+
 # The task's host does not know the smaller MTU of a host that has no container in the network.
 # bats test_tags=kernel
 @test "a program's first large request and reply pass at a host with a smaller MTU" {

@@ -117,6 +117,32 @@ static void strings_are_duplicated(void **state)
 	assert_string_equal(made, "bridge 5");
 }
 
+static __attribute__((noinline)) void fill_stack(void)
+{
+	volatile uint8_t bytes[1024];
+
+	for (size_t i = 0; i < sizeof(bytes); i++)
+		bytes[i] = 0xff;
+}
+
+static __attribute__((noinline)) void assert_union_is_cleared(void)
+{
+	static const uint8_t zeros[64];
+	union {
+		uint8_t first, bytes[sizeof(zeros)];
+	} u = { 0 };
+
+	assert_memory_equal(u.bytes, zeros, sizeof(zeros));
+}
+
+/* Socket addresses and probe frames rely on it, and it depends on a flag of the Makefile. */
+static void an_initializer_clears_a_whole_union(void **state)
+{
+	(void)state;
+	fill_stack();
+	assert_union_is_cleared();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -124,6 +150,7 @@ int main(void)
 		cmocka_unit_test(a_zero_size_allocation_succeeds),
 		cmocka_unit_test(an_array_grows_and_keeps_its_members),
 		cmocka_unit_test(strings_are_duplicated),
+		cmocka_unit_test(an_initializer_clears_a_whole_union),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

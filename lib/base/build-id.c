@@ -12,17 +12,35 @@ const char heddle_build_id[] = HEDDLE_STAMP;
 
 #define OUR_CLASS (__ELF_NATIVE_CLASS == 64 ? ELFCLASS64 : ELFCLASS32)
 
-/* The notes are near the start of the file, so only this many bytes are searched. */
-#define ELF_HEAD_SIZE 4096
+#define MAX_SEGMENTS 32 /* a program has about 14 */
 
-struct elf_head {
-	uint8_t bytes[ELF_HEAD_SIZE];
+/* The contents of a file's note segments, one after the other. */
+struct notes {
+	uint8_t bytes[2048];
 	size_t len;
 };
 
-static bool is_in_bounds(const struct elf_head *head, uint64_t offset, uint64_t len)
+/* Linkers differ in where they put the notes.  A segment that does not fit is left out. */
+static void read_notes(int fd, struct notes *ret)
 {
-	return len <= head->len && offset <= head->len - len;
+	struct {
+		ElfW(Ehdr) elf;
+		ElfW(Phdr) segments[MAX_SEGMENTS];
+	} head = {};
+
+	ret->len = 0;
+	if (pread(fd, &head, sizeof(head), 0) < 0 ||
+	    memcmp(head.elf.e_ident, ELFMAG, SELFMAG) != 0 ||
+	    head.elf.e_ident[EI_CLASS] != OUR_CLASS || head.elf.e_phoff != sizeof(head.elf))
+		return;
+	for (size_t i = 0; i < head.elf.e_phnum && i < MAX_SEGMENTS; i++) {
+		const ElfW(Phdr) *segment = &head.segments[i];
+		const size_t len = segment->p_filesz;
+
+		if (segment->p_type == PT_NOTE && len <= sizeof(ret->bytes) - ret->len &&
+		    pread(fd, ret->bytes + ret->len, len, (off_t)segment->p_offset) == (ssize_t)len)
+			ret->len += len;
+	}
 }
 
 static uint64_t align_to_4(uint64_t n)
@@ -30,22 +48,19 @@ static uint64_t align_to_4(uint64_t n)
 	return (n + 3) & ~(uint64_t)3;
 }
 
-/* Return: the text of heddle's note of @type in the segment at offset @offset, or NULL. */
-static const char *find_note_in_segment(const struct elf_head *head, uint64_t offset, uint64_t len,
-					uint32_t type)
+/* Return: the text of heddle's note of @type, which points into @notes, or NULL. */
+static const char *find_note(const struct notes *notes, uint32_t type)
 {
-	const uint64_t end = offset + len;
+	size_t offset = 0;
 	ElfW(Nhdr) note;
 
-	if (!is_in_bounds(head, offset, len))
-		return NULL;
-	while (end - offset >= sizeof(note)) {
-		const char *owner = (const char *)head->bytes + offset + sizeof(note), *text;
+	while (notes->len - offset >= sizeof(note)) {
+		const char *owner = (const char *)notes->bytes + offset + sizeof(note), *text;
 		uint64_t size;
 
-		memcpy(&note, head->bytes + offset, sizeof(note));
+		memcpy(&note, notes->bytes + offset, sizeof(note));
 		size = sizeof(note) + align_to_4(note.n_namesz) + align_to_4(note.n_descsz);
-		if (size > end - offset)
+		if (size > notes->len - offset)
 			return NULL;
 		text = owner + align_to_4(note.n_namesz);
 		if (note.n_type == type && note.n_namesz == sizeof(STAMP_OWNER) &&
@@ -57,67 +72,34 @@ static const char *find_note_in_segment(const struct elf_head *head, uint64_t of
 	return NULL;
 }
 
-/* Return: the text of heddle's note of @type, which points into @head, or NULL. */
-static const char *find_note(const struct elf_head *head, uint32_t type)
-{
-	const char *text = NULL;
-	ElfW(Ehdr) elf;
-	ElfW(Phdr) segment;
-
-	if (!is_in_bounds(head, 0, sizeof(elf)))
-		return NULL;
-	memcpy(&elf, head->bytes, sizeof(elf));
-	if (memcmp(elf.e_ident, ELFMAG, SELFMAG) != 0 || elf.e_ident[EI_CLASS] != OUR_CLASS)
-		return NULL;
-
-	for (size_t i = 0; !text && i < elf.e_phnum; i++) {
-		uint64_t offset = elf.e_phoff + i * sizeof(segment);
-
-		if (!is_in_bounds(head, offset, sizeof(segment)))
-			return NULL;
-		memcpy(&segment, head->bytes + offset, sizeof(segment));
-		if (segment.p_type == PT_NOTE)
-			text = find_note_in_segment(head, segment.p_offset, segment.p_filesz, type);
-	}
-
-	return text;
-}
-
-static void read_elf_head(int fd, struct elf_head *head)
-{
-	const ssize_t len = pread(fd, head->bytes, sizeof(head->bytes), 0);
-
-	head->len = len < 0 ? 0 : (size_t)len;
-}
-
 bool build_id_matches_plugin(int fd, const char *name)
 {
 	const char *build, *plugin;
-	struct elf_head head;
+	struct notes notes;
 
-	read_elf_head(fd, &head);
-	build = find_note(&head, STAMP_BUILD);
-	plugin = find_note(&head, STAMP_PLUGIN);
+	read_notes(fd, &notes);
+	build = find_note(&notes, STAMP_BUILD);
+	plugin = find_note(&notes, STAMP_PLUGIN);
 
 	return build && plugin && strcmp(build, heddle_build_id) == 0 && strcmp(plugin, name) == 0;
 }
 
 bool is_heddle_binary(int fd)
 {
-	struct elf_head head;
+	struct notes notes;
 
-	read_elf_head(fd, &head);
+	read_notes(fd, &notes);
 
-	return find_note(&head, STAMP_BUILD) != NULL;
+	return find_note(&notes, STAMP_BUILD) != NULL;
 }
 
 struct version build_id_read_version(int fd)
 {
-	struct elf_head head;
+	struct notes notes;
 	const char *text;
 
-	read_elf_head(fd, &head);
-	text = find_note(&head, STAMP_VERSION);
+	read_notes(fd, &notes);
+	text = find_note(&notes, STAMP_VERSION);
 
 	return version_parse(text ? text : "");
 }

@@ -5,8 +5,7 @@
  * Each carries ELF notes of the owner "heddle": one with a hash of the sources
  * that all binaries share, one with the version, and, if others may call its code instead of running
  * it, one with its name.  Such a plugin is made of shared sources alone.  The
- * notes are in the first page of the file and survive strip(1).  `readelf -n`
- * shows them.
+ * notes survive strip(1), and `readelf -n` shows them.
  *
  * Source: elf(5), "Notes".
  */

@@ -432,11 +432,32 @@ static bool is_same_build(const struct fixture *f, const char *file, const char 
 	return build_id_matches_plugin(fd, name);
 }
 
-/* Corrupt each leading byte in turn: only the two notes matter, and nothing may crash. */
+/* Return: for how many of the bytes at @start a change makes the file another program. */
+static size_t count_bytes_that_matter(int fd, off_t start, size_t len)
+{
+	size_t n = 0;
+
+	for (off_t at = start; at < start + (off_t)len; at++) {
+		uint8_t byte, flipped;
+
+		assert_int_equal(pread(fd, &byte, 1, at), 1);
+		flipped = (uint8_t)~byte;
+		assert_int_equal(pwrite(fd, &flipped, 1, at), 1);
+		n += !build_id_matches_plugin(fd, "host-local");
+		assert_int_equal(pwrite(fd, &byte, 1, at), 1);
+	}
+
+	return n;
+}
+
+/* Corrupt each byte of the headers and the notes in turn: nothing may crash. */
 static void a_binary_of_another_build_or_name_is_not_ours(void **state)
 {
 	const struct fixture *f = *state;
-	uint8_t front[4096];
+	struct {
+		ElfW(Ehdr) elf;
+		ElfW(Phdr) segments[32];
+	} front;
 	size_t foreign = 0;
 	char path[128];
 	AUTO_FD int fd = -1;
@@ -444,18 +465,16 @@ static void a_binary_of_another_build_or_name_is_not_ours(void **state)
 	copy_self(f, "host-local");
 	snprintf(path, sizeof(path), "%s/host-local", f->dir);
 	fd = open(path, O_RDWR | O_CLOEXEC);
-	assert_int_equal(pread(fd, front, sizeof(front), 0), sizeof(front));
+	assert_int_equal(pread(fd, &front, sizeof(front), 0), sizeof(front));
 	assert_true(is_same_build(f, "host-local", "host-local"));
 	assert_false(is_same_build(f, "host-local", "static"));
 	assert_false(is_same_build(f, "host-local", "host-loca"));
 
-	for (size_t i = 0; i < sizeof(front); i++) {
-		uint8_t flipped = (uint8_t)~front[i];
-
-		assert_int_equal(pwrite(fd, &flipped, 1, (off_t)i), 1);
-		foreign += !build_id_matches_plugin(fd, "host-local");
-		assert_int_equal(pwrite(fd, &front[i], 1, (off_t)i), 1);
-	}
+	assert_true(count_bytes_that_matter(fd, 0, sizeof(front)) >= SELFMAG);
+	for (size_t i = 0; i < front.elf.e_phnum; i++)
+		if (front.segments[i].p_type == PT_NOTE)
+			foreign += count_bytes_that_matter(fd, (off_t)front.segments[i].p_offset,
+							   front.segments[i].p_filesz);
 	assert_true(foreign >=
 		    strlen(heddle_build_id) + strlen("host-local") + 2 * sizeof(STAMP_OWNER));
 	for (off_t len = sizeof(front); len >= 0; len -= 7) {

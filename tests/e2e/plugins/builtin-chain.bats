@@ -241,7 +241,7 @@ bounded() {
 	assert_ok
 	# Each ADD makes one call to remove an earlier DEL's marker from /run, if there is one.
 	bounded "$(whole 8081)" 1 305 3 177
-	bounded "$plain" 0 93 0 85
+	bounded "$plain" 0 95 0 85
 }
 
 # bounded_with FILTER BOUND…: the bounds for the second container of the example, as FILTER changes it

@@ -114,7 +114,8 @@ has_stalled() { ! "$@" ss -HtniO state established '( sport = 81 or dport = 8081
 
 		stream_start
 		netd_stop "$host"
-		answered_by secret-b 127.0.0.1/8080
+		# Only one connection: after a few seconds, a takes b for dead and refuses new ones.
+		[[ $(on_host a socat -u TCP:127.0.0.1:8080,connect-timeout=5 -) == secret-b ]]
 		on_host "$host" nft flush ruleset
 		heddle "$host" repair || : # it reports the stopped netd
 		wait_for has_stalled in_container b task

@@ -112,7 +112,7 @@ list_files() { find "$@" ! -type d ! -name manifest -printf '%P %y %m %l\n' | so
 	set -- "BUILD=$BUILD" "PKG_CONFIG=$BATS_TEST_TMPDIR/pkg-config" "need=touch $installed" "$BUILD/obj/plugins/none.o"
 	fails_with 'libraries are missing' make -n deps-cni "$@"
 	[[ ! -e $installed ]]
-	make -s deps-cni "$@"
+	make deps-cni "$@"
 	[[ -s $BUILD/obj/plugins/none.o ]]
 }
 

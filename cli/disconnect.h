@@ -12,8 +12,6 @@
 #ifndef CLI_DISCONNECT_H
 #define CLI_DISCONNECT_H
 
-#include <stdbool.h>
-
 struct err;
 struct host_conf;
 struct store;

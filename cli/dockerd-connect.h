@@ -7,8 +7,6 @@
 #ifndef CLI_DOCKERD_CONNECT_H
 #define CLI_DOCKERD_CONNECT_H
 
-#include <stdbool.h>
-
 /* The driver option that names the interface in the container. */
 struct endpoint_spec;
 struct err;

@@ -3,7 +3,6 @@
 #include "cli/lxc.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>

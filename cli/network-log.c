@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -351,7 +352,7 @@ static void parse_log_options(struct command_line *line, struct log_view *v)
 	if (!since)
 		return;
 	if (timestamp_parse(since, &now, &time) < 0 ||
-	    __builtin_mul_overflow(time.tv_sec, US_PER_S, &v->since_us))
+	    ckd_mul(&v->since_us, time.tv_sec, US_PER_S))
 		command_exit_usage(
 			line,
 			"--since: \"%s\" is neither a duration, such as 10m, nor a time, "

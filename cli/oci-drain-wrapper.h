@@ -11,7 +11,6 @@
 #define OCI_DRAIN_WRAPPER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct engine_container;

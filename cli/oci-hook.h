@@ -14,7 +14,6 @@
 
 #include <jansson.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define OCI_CONFIG_FILE	      "config.json" /* in a bundle */

@@ -9,7 +9,6 @@
 #ifndef ADDRESS_RESERVATION_H
 #define ADDRESS_RESERVATION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/ip.h"

@@ -8,7 +8,6 @@
 #ifndef DEAD_OWNER_H
 #define DEAD_OWNER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct cni_request;

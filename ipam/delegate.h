@@ -12,8 +12,6 @@
 #ifndef DELEGATE_H
 #define DELEGATE_H
 
-#include <stdbool.h>
-
 struct cni_request;
 struct cni_result;
 struct err;

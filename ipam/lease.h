@@ -30,7 +30,6 @@
 #ifndef LEASE_H
 #define LEASE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <time.h>

@@ -22,7 +22,6 @@
 #ifndef RANGE_H
 #define RANGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #ifndef REQUESTED_IPS_H
 #define REQUESTED_IPS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/cni/cni.h"

@@ -20,7 +20,6 @@
 #ifndef SUBNET_POOLS_H
 #define SUBNET_POOLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

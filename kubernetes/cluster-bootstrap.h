@@ -32,7 +32,6 @@
 #define KUBERNETES_CLUSTER_BOOTSTRAP_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "kubernetes/node-cache.h"
 

@@ -13,7 +13,6 @@
 #define KUBERNETES_CONDITION_MESSAGES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct err;
 

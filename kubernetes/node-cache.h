@@ -8,7 +8,6 @@
 #define KUBERNETES_NODE_CACHE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define NODES_NAME_LEN 64 /* a member name, including the NUL */

@@ -12,7 +12,6 @@
 #define KUBERNETES_OVERLAY_AGENT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "lib/base/err.h"
 #include "lib/base/ip.h"

@@ -355,7 +355,7 @@ static int open_logger(struct logger *l, struct err *e)
 	return 1;
 }
 
-static _Noreturn void run_logger(struct logger *l, bool is_upgrade)
+[[noreturn]] static void run_logger(struct logger *l, bool is_upgrade)
 {
 	(void)parser_start(&l->parser);
 	resume_watches(l, !is_upgrade);

@@ -3,8 +3,6 @@
 #ifndef DOCTOR_ADMIN_CHAINS_H
 #define DOCTOR_ADMIN_CHAINS_H
 
-#include <stdbool.h>
-
 struct trace_drop;
 
 /* Whether @drop, which is on this host, is in an admin chain or in a chain that one jumps to. */

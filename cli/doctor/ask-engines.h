@@ -3,8 +3,6 @@
 #ifndef DOCTOR_ASK_ENGINES_H
 #define DOCTOR_ASK_ENGINES_H
 
-#include <stdbool.h>
-
 #include "host/engines/engine.h"
 
 struct doctor;

@@ -10,7 +10,6 @@
 #define DOCTOR_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "host/networks/store.h"
 #include "host/inventory/inventory.h"

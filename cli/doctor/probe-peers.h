@@ -8,7 +8,6 @@
 #ifndef DOCTOR_PROBE_PEERS_H
 #define DOCTOR_PROBE_PEERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

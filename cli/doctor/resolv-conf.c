@@ -115,7 +115,7 @@ static int read_resolv_confs_in_child(const struct sample *s, struct resolv_conf
 	const int r = confined_run_in_child(read_container_resolv_confs, s, ret,
 					    s->count * sizeof(*ret), READ_TIMEOUT_MS);
 
-	_Static_assert(ARRAY_SIZE(s->containers) * sizeof(*ret) <= PIPE_BUF,
+	static_assert(ARRAY_SIZE(s->containers) * sizeof(*ret) <= PIPE_BUF,
 		       "the write is not atomic");
 	if (r == -ETIMEDOUT)
 		return err_msg(e, ETIMEDOUT,

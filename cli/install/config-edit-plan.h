@@ -10,7 +10,6 @@
 #ifndef INSTALL_CONFIG_EDIT_PLAN_H
 #define INSTALL_CONFIG_EDIT_PLAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/err.h"

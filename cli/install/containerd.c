@@ -3,7 +3,6 @@
 #include "cli/install/engine-config.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>

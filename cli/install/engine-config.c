@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <glob.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -22,7 +22,6 @@
 #define INSTALL_ENGINE_CONFIG_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 struct host_conf;
 struct err;

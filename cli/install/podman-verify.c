@@ -2,7 +2,6 @@
 /* podman-verify - check with `podman info` that Podman has taken over the settings of heddle's drop-ins */
 #include <errno.h>
 #include <jansson.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "cli/install/config-edit-plan.h"

@@ -2,7 +2,6 @@
 /* http-request - see http-request.h */
 #include "cli/map/http-request.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -8,7 +8,6 @@
 #ifndef MAP_REFUSAL_CAPTURE_H
 #define MAP_REFUSAL_CAPTURE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,7 +13,6 @@
 #ifndef NETWORK_FILTER_H
 #define NETWORK_FILTER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct command_option;

@@ -138,7 +138,7 @@ static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 
 static const char *const dashes[] = { "\u2012", "\u2013", "\u2014", "\u2212" };
 
-__attribute__((noreturn)) static void exit_with_usage(const struct command_line *line,
+[[noreturn]] static void exit_with_usage(const struct command_line *line,
 						      const struct message *message)
 {
 	message_print(line->name, message);

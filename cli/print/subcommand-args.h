@@ -27,7 +27,6 @@
 #define PRINT_SUBCOMMAND_ARGS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "host/base/paths.h"
@@ -102,11 +101,10 @@ void command_parse_args(struct command_line *line, const struct command_option *
 			const char *args, const char *doc);
 
 /* Print a usage error, prefixed with the command's name, and a pointer to --help, then exit. */
-void command_exit_usage(const struct command_line *line, const char *fmt, ...)
-	__attribute__((noreturn, format(printf, 2, 3)));
+[[noreturn]] void command_exit_usage(const struct command_line *line, const char *fmt, ...)
+	__attribute__((format(printf, 2, 3)));
 /* The same for an error that may have a next step or a reason.  Its details are not printed. */
-void command_exit_usage_error(const struct command_line *line, const struct err *e)
-	__attribute__((noreturn));
+[[noreturn]] void command_exit_usage_error(const struct command_line *line, const struct err *e);
 
 /* Print @doc on stdout. @flags: for json_dumpf() */
 void command_print_json(const json_t *doc, size_t flags);

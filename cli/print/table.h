@@ -13,7 +13,6 @@
 #define TABLE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct err;

@@ -26,7 +26,6 @@
 #define PRINT_TEMPLATE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -3,8 +3,6 @@
 #ifndef PRINT_TERMINAL_REPORT_H
 #define PRINT_TERMINAL_REPORT_H
 
-#include <stdbool.h>
-
 struct command_line;
 
 /* Whether stdout is a terminal, and --json was not given. */

@@ -3,7 +3,7 @@
 #include "cli/print/time-parse.h"
 
 #include <errno.h>
-#include <stdbool.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -90,10 +90,9 @@ static const char *scan_duration_term(const char *text, int64_t *ret_ns)
 		return NULL;
 	text = scan_fraction(text, &fraction);
 	ns = scan_duration_unit(text, &len);
-	if (ns == 0 || __builtin_mul_overflow(n, ns, &whole_ns))
+	if (ns == 0 || ckd_mul(&whole_ns, n, ns))
 		return NULL;
-	if (__builtin_add_overflow(whole_ns,
-				   (int64_t)((double)fraction / NSEC_PER_SEC * (double)ns), ret_ns))
+	if (ckd_add(ret_ns, whole_ns, (int64_t)((double)fraction / NSEC_PER_SEC * (double)ns)))
 		return NULL;
 
 	return text + len;
@@ -107,7 +106,7 @@ bool go_duration_parse(const char *text, int64_t *ret_ns)
 	text += *text == '-' || *text == '+';
 	do {
 		text = scan_duration_term(text, &ns);
-		if (!text || __builtin_add_overflow(sum, ns, &sum))
+		if (!text || ckd_add(&sum, sum, ns))
 			return false;
 	} while (*text);
 	*ret_ns = negative ? -sum : sum;

@@ -12,7 +12,6 @@
 #ifndef PRINT_TIME_PARSE_H
 #define PRINT_TIME_PARSE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
 

@@ -3,8 +3,6 @@
 #ifndef SERVICES_DEFERRED_INTERRUPT_H
 #define SERVICES_DEFERRED_INTERRUPT_H
 
-#include <stdbool.h>
-
 /* Start or stop noting those signals instead of ending.  An ignored one stays ignored. */
 void interrupt_defer(bool on);
 

@@ -4,7 +4,6 @@
 #define SERVICES_DRAIN_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,8 +8,6 @@
 #ifndef SERVICES_HOST_ENGINE_H
 #define SERVICES_HOST_ENGINE_H
 
-#include <stdbool.h>
-
 /*
  * @ret: "docker" or "podman", if the host has exactly one engine; otherwise why there is no choice
  * Return: whether it has exactly one.

@@ -86,7 +86,7 @@ static bool read_lines(struct stream *s, int fd)
 	return n > 0;
 }
 
-__attribute__((noreturn)) static void exec_program(const json_t *command, int out, int err)
+[[noreturn]] static void exec_program(const json_t *command, int out, int err)
 {
 	char **argv = xcalloc(json_array_size(command) + 1, sizeof(*argv));
 

@@ -12,7 +12,6 @@
 #define SERVICES_PREFIXED_OUTPUT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct prefixed_program {

@@ -10,7 +10,6 @@
 #define SERVICES_REPLICA_DRAIN_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct drain_limit;
 struct err;

@@ -27,7 +27,6 @@
 #define SERVICES_REPLICA_SET_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "cli/services/replica-command.h"
 

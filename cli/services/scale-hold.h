@@ -10,7 +10,6 @@
 #define SERVICES_SCALE_HOLD_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "cli/services/task-readiness.h"
 

@@ -12,7 +12,6 @@
 #define SERVICES_SERVICE_HOSTS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "cli/print/subcommand-args.h"
 

@@ -4,7 +4,6 @@
 #define SERVICES_SERVICE_REQUEST_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct err;
 struct host_conf;

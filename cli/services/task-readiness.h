@@ -13,7 +13,6 @@
 #define SERVICES_TASK_READINESS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct err;

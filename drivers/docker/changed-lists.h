@@ -3,8 +3,6 @@
 #ifndef DOCKER_CHANGED_LISTS_H
 #define DOCKER_CHANGED_LISTS_H
 
-#include <stdbool.h>
-
 struct docker_endpoint_list;
 struct store;
 

@@ -12,8 +12,6 @@
 #ifndef DOCKER_EXPOSED_PORTS_H
 #define DOCKER_EXPOSED_PORTS_H
 
-#include <stdbool.h>
-
 struct network;
 
 /*

@@ -10,8 +10,6 @@
 #ifndef DOCKER_FLUSH_REUSED_ADDRESS_H
 #define DOCKER_FLUSH_REUSED_ADDRESS_H
 
-#include <stdbool.h>
-
 struct docker_endpoint;
 struct driver;
 struct err;

@@ -11,8 +11,6 @@
 #ifndef DOCKER_GWBRIDGE_CLOSURE_H
 #define DOCKER_GWBRIDGE_CLOSURE_H
 
-#include <stdbool.h>
-
 /*
  * Close the bridge for the endpoint @id.  Return: whether it is closed.  It stays open if Swarm is active, if anything
  * but a spare uses it, if another program has tc filters on it, or if the driver cannot find dockerd's process.

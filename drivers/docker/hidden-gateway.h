@@ -12,8 +12,6 @@
 #ifndef DOCKER_HIDDEN_GATEWAY_H
 #define DOCKER_HIDDEN_GATEWAY_H
 
-#include <stdbool.h>
-
 struct docker_endpoint_list;
 struct host_conf;
 struct network;

@@ -13,7 +13,6 @@
 #define DOCKER_HOST_BINDING_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/ip.h"

@@ -10,7 +10,6 @@
 #ifndef DOCKER_JOIN_WAIT_H
 #define DOCKER_JOIN_WAIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct docker_endpoint;

@@ -9,7 +9,6 @@
 #ifndef DOCKER_NETD_WAIT_H
 #define DOCKER_NETD_WAIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct err;

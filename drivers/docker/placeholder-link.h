@@ -13,7 +13,6 @@
 #define DOCKER_PLACEHOLDER_LINK_H
 
 #include <net/if.h>
-#include <stdbool.h>
 
 struct docker_endpoint;
 

@@ -27,7 +27,6 @@
 #ifndef DOCKER_RESOLVER_H
 #define DOCKER_RESOLVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

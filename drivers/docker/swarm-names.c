@@ -2,7 +2,6 @@
 /* swarm-names - see swarm-names.h */
 #include "drivers/docker/swarm-names.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"

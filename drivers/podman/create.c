@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <jansson.h>
 #include <net/if.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -4,7 +4,6 @@
 #define NETAVARK_PLUGIN_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "host/attachments/endpoint-spec.h"
 #include "host/networks/store.h"

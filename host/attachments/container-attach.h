@@ -8,7 +8,6 @@
 #define ATTACHMENTS_CONTAINER_ATTACH_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -7,8 +7,6 @@
 #ifndef ATTACHMENTS_CONTAINER_DETACH_H
 #define ATTACHMENTS_CONTAINER_DETACH_H
 
-#include <stdbool.h>
-
 struct cache;
 struct cache_entry;
 struct err;

@@ -22,7 +22,6 @@
 #ifndef ATTACHMENTS_CONTAINER_FIND_H
 #define ATTACHMENTS_CONTAINER_FIND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "host/attachments/netns-target.h"

@@ -21,7 +21,6 @@
 #define ATTACHMENTS_CONTAINER_INSIDE_H
 
 #include <net/if.h>
-#include <stdbool.h>
 
 #include "host/attachments/plugin-chain.h"
 

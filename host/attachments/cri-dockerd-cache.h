@@ -9,8 +9,6 @@
 #ifndef ATTACHMENTS_CRI_DOCKERD_CACHE_H
 #define ATTACHMENTS_CRI_DOCKERD_CACHE_H
 
-#include <stdbool.h>
-
 #include "lib/base/well-known-paths.h"
 
 struct cache_entry;

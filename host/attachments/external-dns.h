@@ -10,8 +10,6 @@
 #ifndef ATTACHMENTS_EXTERNAL_DNS_H
 #define ATTACHMENTS_EXTERNAL_DNS_H
 
-#include <stdbool.h>
-
 struct cache_entry;
 struct err;
 struct host_conf;

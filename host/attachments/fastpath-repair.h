@@ -4,7 +4,6 @@
 #define FASTPATH_REPAIR_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 struct err;
 struct fastpath_request;

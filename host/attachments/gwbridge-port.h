@@ -3,8 +3,6 @@
 #ifndef ATTACHMENTS_GWBRIDGE_PORT_H
 #define ATTACHMENTS_GWBRIDGE_PORT_H
 
-#include <stdbool.h>
-
 struct cache_entry;
 struct link_list;
 

@@ -7,8 +7,6 @@
 #ifndef ATTACHMENTS_NETNS_ATTACHMENTS_H
 #define ATTACHMENTS_NETNS_ATTACHMENTS_H
 
-#include <stdbool.h>
-
 struct cache;
 struct err;
 struct host_conf;

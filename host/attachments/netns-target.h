@@ -12,8 +12,6 @@
 #ifndef ATTACHMENTS_NETNS_TARGET_H
 #define ATTACHMENTS_NETNS_TARGET_H
 
-#include <stdbool.h>
-
 struct err;
 struct target;
 

@@ -14,7 +14,6 @@
 
 #include <jansson.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/cni/result.h"

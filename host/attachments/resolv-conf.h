@@ -4,7 +4,6 @@
 #define ATTACHMENTS_RESOLV_CONF_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <sys/types.h>
 

@@ -15,7 +15,6 @@
 #define ATTACHMENTS_RESULT_CACHE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -8,8 +8,6 @@
 #ifndef ATTACHMENTS_SANDBOX_ENDPOINTS_H
 #define ATTACHMENTS_SANDBOX_ENDPOINTS_H
 
-#include <stdbool.h>
-
 struct docker_endpoint_list;
 struct sandbox_state;
 

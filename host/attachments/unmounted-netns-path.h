@@ -8,7 +8,6 @@
 #ifndef ATTACHMENTS_UNMOUNTED_NETNS_PATH_H
 #define ATTACHMENTS_UNMOUNTED_NETNS_PATH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

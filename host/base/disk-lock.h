@@ -11,7 +11,6 @@
 #define HOST_DISK_LOCK_H
 
 #include <fcntl.h>
-#include <stdbool.h>
 
 /*
  * Opens the lock file @path on a read-only disk.  If it does not exist, a file in /run stands in.

@@ -8,8 +8,6 @@
 #ifndef HOST_EVERYDAY_MESSAGES_H
 #define HOST_EVERYDAY_MESSAGES_H
 
-#include <stdbool.h>
-
 struct message;
 
 struct everyday_message {

@@ -3,7 +3,6 @@
 #include "host/base/message-layout.h"
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>

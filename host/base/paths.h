@@ -10,8 +10,6 @@
 #ifndef HOST_PATHS_H
 #define HOST_PATHS_H
 
-#include <stdbool.h>
-
 #include "lib/cni/plugin-env.h"
 
 /* The other default directories are in lib/base/well-known-paths.h. */

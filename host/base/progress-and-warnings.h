@@ -3,7 +3,6 @@
 #ifndef HOST_PROGRESS_AND_WARNINGS_H
 #define HOST_PROGRESS_AND_WARNINGS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <time.h>
 

@@ -4,7 +4,6 @@
 #define HOST_SERVICE_PORT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "lib/base/ip.h"
 

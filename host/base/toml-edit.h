@@ -18,7 +18,6 @@
 #ifndef HOST_TOML_EDIT_H
 #define HOST_TOML_EDIT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct err;

@@ -12,7 +12,6 @@
 #define ENGINES_ENGINE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

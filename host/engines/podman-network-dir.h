@@ -11,8 +11,6 @@
 #ifndef ENGINES_PODMAN_NETWORK_DIR_H
 #define ENGINES_PODMAN_NETWORK_DIR_H
 
-#include <stdbool.h>
-
 struct host_conf;
 
 enum podman_backend {

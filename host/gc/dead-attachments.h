@@ -15,7 +15,6 @@
 #ifndef GC_DEAD_ATTACHMENTS_H
 #define GC_DEAD_ATTACHMENTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct host_conf;

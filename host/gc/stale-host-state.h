@@ -23,7 +23,6 @@
 #define GC_STALE_HOST_STATE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct host_conf;
 struct err;

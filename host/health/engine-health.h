@@ -19,7 +19,6 @@
 #define HOST_HEALTH_ENGINE_HEALTH_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -41,7 +41,7 @@ static struct engine_container_list *inspect_with_podman(const json_t *ids, cons
 }
 
 /* A new container gets no connections until it is reported, so its cached result ends the wait. */
-static _Noreturn void run_reporter(const struct host_conf *host_conf)
+[[noreturn]] static void run_reporter(const struct host_conf *host_conf)
 {
 	struct health_reporter reporter = { .engine = "podman",
 					    .netd_socket = host_conf->netd_socket,

@@ -8,8 +8,6 @@
 #ifndef HOST_HEALTH_SAVED_COMMANDS_H
 #define HOST_HEALTH_SAVED_COMMANDS_H
 
-#include <stdbool.h>
-
 struct host_conf;
 
 /* Return: whether netd has the list now.  `heddle repair --watch` repeats the report. */

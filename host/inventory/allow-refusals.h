@@ -4,7 +4,6 @@
 #define INVENTORY_ALLOW_REFUSALS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct allow_flow;
 struct attachment_inventory;

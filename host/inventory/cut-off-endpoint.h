@@ -3,8 +3,6 @@
 #ifndef INVENTORY_CUT_OFF_ENDPOINT_H
 #define INVENTORY_CUT_OFF_ENDPOINT_H
 
-#include <stdbool.h>
-
 struct inventory_endpoint;
 struct nl;
 

@@ -12,7 +12,6 @@
 #define INVENTORY_NETWORK_JSON_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/network/network.h"

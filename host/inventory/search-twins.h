@@ -10,8 +10,6 @@
 #ifndef INVENTORY_SEARCH_TWINS_H
 #define INVENTORY_SEARCH_TWINS_H
 
-#include <stdbool.h>
-
 #include "lib/base/strlist.h"
 #include "lib/names/zone-file.h"
 

@@ -4,7 +4,6 @@
 #define NETWORKS_BRIDGE_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 #define NETWORKS_CLUSTER_NETWORK_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct host_conf;
 struct err;

@@ -11,7 +11,6 @@
 #define NETWORKS_CONF_FILE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "lib/base/err.h"
 

@@ -9,8 +9,6 @@
 #ifndef NETWORKS_CREATE_H
 #define NETWORKS_CREATE_H
 
-#include <stdbool.h>
-
 #include "host/networks/ownership.h"
 #include "lib/network/ipam-flags.h"
 #include "lib/network/network.h"

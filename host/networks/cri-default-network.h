@@ -11,8 +11,6 @@
 #ifndef NETWORKS_CRI_DEFAULT_NETWORK_H
 #define NETWORKS_CRI_DEFAULT_NETWORK_H
 
-#include <stdbool.h>
-
 /* CRI-O serves its settings here. Source: server/inspect.go, which `crio status config` uses. */
 
 #define CRIO_SOCKET "/run/crio/crio.sock"

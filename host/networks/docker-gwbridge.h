@@ -13,7 +13,6 @@
 #define NETWORKS_DOCKER_GWBRIDGE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct err;
 struct host_conf;

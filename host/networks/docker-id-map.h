@@ -11,7 +11,6 @@
 #ifndef DOCKER_ID_MAP_H
 #define DOCKER_ID_MAP_H
 
-#include <stdbool.h>
 #include <time.h>
 
 #define DOCKER_IDS_NAMELESS "?" /* not a valid network name */

@@ -12,7 +12,6 @@
 #define NETWORKS_DOCKER_MIRROR_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "lib/network/obstacle.h"
 

@@ -9,7 +9,6 @@
 #define NETWORKS_DOCKER_OPTIONS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct err;
 struct network;

@@ -9,8 +9,6 @@
 #ifndef NETWORKS_CONF_DIR_WITHOUT_ENGINE_H
 #define NETWORKS_CONF_DIR_WITHOUT_ENGINE_H
 
-#include <stdbool.h>
-
 struct host_conf;
 struct network;
 

@@ -3,8 +3,6 @@
 #ifndef FOREIGN_BRIDGE_H
 #define FOREIGN_BRIDGE_H
 
-#include <stdbool.h>
-
 struct err;
 struct network;
 

@@ -26,7 +26,6 @@
 #define NETAVARK_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct dns_servers;
 struct err;

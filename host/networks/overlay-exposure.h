@@ -8,8 +8,6 @@
 #ifndef NETWORKS_OVERLAY_EXPOSURE_H
 #define NETWORKS_OVERLAY_EXPOSURE_H
 
-#include <stdbool.h>
-
 struct network;
 
 /* By the network's own settings, not those of a node.  False for other drivers. */

@@ -14,8 +14,6 @@
 #ifndef NETWORKS_CREATOR_AND_ALIAS_H
 #define NETWORKS_CREATOR_AND_ALIAS_H
 
-#include <stdbool.h>
-
 struct network;
 
 enum creator { CREATOR_UNKNOWN, CREATOR_COMMAND, CREATOR_DOCKER, CREATOR_PODMAN };

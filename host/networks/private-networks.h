@@ -8,8 +8,6 @@
 #ifndef NETWORKS_PRIVATE_NETWORKS_H
 #define NETWORKS_PRIVATE_NETWORKS_H
 
-#include <stdbool.h>
-
 struct host_conf;
 struct network;
 

@@ -19,7 +19,6 @@
 #ifndef NETWORKS_STORE_H
 #define NETWORKS_STORE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/err.h"

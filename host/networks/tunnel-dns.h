@@ -4,7 +4,6 @@
 #define NETWORKS_TUNNEL_DNS_H
 
 #include <net/if.h>
-#include <stdbool.h>
 
 struct allow_flow;
 struct allow_list;

@@ -13,8 +13,6 @@
 #ifndef REPAIR_CACHE_REBUILD_H
 #define REPAIR_CACHE_REBUILD_H
 
-#include <stdbool.h>
-
 struct attachment_inventory;
 struct cache;
 struct container_query;

@@ -9,8 +9,6 @@
 #ifndef REPAIR_CHANGED_SETTINGS_H
 #define REPAIR_CHANGED_SETTINGS_H
 
-#include <stdbool.h>
-
 struct cache;
 struct err;
 struct reconcile_report;

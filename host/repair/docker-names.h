@@ -9,8 +9,6 @@
 #ifndef REPAIR_DOCKER_NAMES_H
 #define REPAIR_DOCKER_NAMES_H
 
-#include <stdbool.h>
-
 struct cache_entry;
 struct err;
 struct host_conf;

@@ -7,7 +7,6 @@
 #ifndef REPAIR_DOCKER_PENDING_H
 #define REPAIR_DOCKER_PENDING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct docker_endpoint;

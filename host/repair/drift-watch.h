@@ -14,7 +14,6 @@
 #define REPAIR_DRIFT_WATCH_H
 
 #include <poll.h>
-#include <stdbool.h>
 
 struct cache_entry;
 struct err;

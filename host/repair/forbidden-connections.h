@@ -11,7 +11,6 @@
 #define REPAIR_FORBIDDEN_CONNECTIONS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct err;
 struct network;

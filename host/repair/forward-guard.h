@@ -3,8 +3,6 @@
 #ifndef REPAIR_FORWARD_GUARD_H
 #define REPAIR_FORWARD_GUARD_H
 
-#include <stdbool.h>
-
 struct host_conf;
 struct err;
 

@@ -3,8 +3,6 @@
 #ifndef REPAIR_LIST_VERDICT_H
 #define REPAIR_LIST_VERDICT_H
 
-#include <stdbool.h>
-
 #include "lib/firewall/lists/acl.h"
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/names/address-record.h"

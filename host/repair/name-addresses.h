@@ -9,7 +9,6 @@
 #define REPAIR_NAME_ADDRESSES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct err;
 struct network;

@@ -9,8 +9,6 @@
 #ifndef REPAIR_NFT_DELETION_H
 #define REPAIR_NFT_DELETION_H
 
-#include <stdbool.h>
-
 struct nl;
 
 /*

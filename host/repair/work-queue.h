@@ -12,7 +12,6 @@
 #ifndef WORK_QUEUE_H
 #define WORK_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #define UPDATE_CLUSTER_UPDATE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct err;
 struct host_conf;

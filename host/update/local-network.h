@@ -8,8 +8,6 @@
 #ifndef UPDATE_LOCAL_NETWORK_H
 #define UPDATE_LOCAL_NETWORK_H
 
-#include <stdbool.h>
-
 #include "lib/network/update.h"
 
 struct err;

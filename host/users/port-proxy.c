@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -94,7 +93,7 @@ static bool relay_bytes(int from, int to)
 	return n > 0;
 }
 
-_Noreturn static void proxy_tcp_connection(int client, const struct ip_addr *ip, uint16_t port)
+[[noreturn]] static void proxy_tcp_connection(int client, const struct ip_addr *ip, uint16_t port)
 {
 	struct sockaddr_storage addr;
 	socklen_t len = ip_to_sockaddr(ip, port, &addr);
@@ -116,7 +115,7 @@ static struct udp_flow {
 	int port_fd;
 	struct sockaddr_in6 client; /* or a sockaddr_in */
 	/* the address that it has sent to, from which it expects the replies */
-	_Alignas(struct cmsghdr) char pktinfo[CMSG_SPACE(sizeof(struct in6_pktinfo))];
+	alignas(struct cmsghdr) char pktinfo[CMSG_SPACE(sizeof(struct in6_pktinfo))];
 } flows[MAX_FLOWS];
 static size_t n_flows; /* ever */
 static char datagram[UINT16_MAX];

@@ -12,7 +12,6 @@
 #ifndef USERS_ACL_H
 #define USERS_ACL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/ip.h"

@@ -8,7 +8,6 @@
 #define USERS_USERS_DAEMON_CLIENT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct host_conf;
 struct err;

@@ -3,8 +3,6 @@
 #ifndef WHY_ADDRESS_OWNER_H
 #define WHY_ADDRESS_OWNER_H
 
-#include <stdbool.h>
-
 struct inventory_endpoint;
 struct ip_addr;
 struct network;

@@ -4,7 +4,6 @@
 #define WHY_ALLOW_LIST_STEPS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct allow_entry;
 struct allow_log_entry;

@@ -3,8 +3,6 @@
 #ifndef WHY_BLAME_RULE_H
 #define WHY_BLAME_RULE_H
 
-#include <stdbool.h>
-
 #include "host/why/causes.h"
 #include "host/why/rule-command.h"
 #include "lib/firewall/nft/nft-trace.h"

@@ -3,7 +3,6 @@
 #ifndef WHY_CAUSES_H
 #define WHY_CAUSES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "host/why/fix-kind.h"

@@ -3,8 +3,6 @@
 #ifndef WHY_CLIENT_INTERFACES_H
 #define WHY_CLIENT_INTERFACES_H
 
-#include <stdbool.h>
-
 struct why;
 
 bool diagnose_client_links(struct why *w); /* are the client's interfaces up? */

@@ -14,7 +14,6 @@
 #define WHY_CONTAINER_INVENTORY_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

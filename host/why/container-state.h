@@ -3,8 +3,6 @@
 #ifndef WHY_CONTAINER_STATE_H
 #define WHY_CONTAINER_STATE_H
 
-#include <stdbool.h>
-
 struct err;
 struct inventory_container;
 struct why;

@@ -3,8 +3,6 @@
 #ifndef WHY_DNS_H
 #define WHY_DNS_H
 
-#include <stdbool.h>
-
 struct why;
 
 bool diagnose_name_resolution(struct why *w);

@@ -3,7 +3,6 @@
 #ifndef WHY_DOCKER_HOST_STATE_H
 #define WHY_DOCKER_HOST_STATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct why;

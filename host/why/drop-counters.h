@@ -3,8 +3,6 @@
 #ifndef WHY_DROP_COUNTERS_H
 #define WHY_DROP_COUNTERS_H
 
-#include <stdbool.h>
-
 struct why;
 
 /* Repeats the probe, and reports a rule of iptables-legacy or a qdisc whose drop counter grew. */

@@ -3,8 +3,6 @@
 #ifndef WHY_DROPPING_RULE_H
 #define WHY_DROPPING_RULE_H
 
-#include <stdbool.h>
-
 struct why;
 
 /* Reports the rule or chain policy in w->probe_packet.drop as the cause. */

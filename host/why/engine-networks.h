@@ -12,7 +12,6 @@
 #define WHY_ENGINE_NETWORKS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct err;
 struct host_conf;

@@ -11,8 +11,6 @@
 #ifndef WHY_ENGINE_RESOLVER_FILES_H
 #define WHY_ENGINE_RESOLVER_FILES_H
 
-#include <stdbool.h>
-
 struct ip_addr;
 struct network;
 

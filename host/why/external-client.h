@@ -9,8 +9,6 @@
 #ifndef WHY_EXTERNAL_CLIENT_H
 #define WHY_EXTERNAL_CLIENT_H
 
-#include <stdbool.h>
-
 #include "lib/base/ip.h"
 
 struct why;

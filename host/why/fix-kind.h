@@ -7,8 +7,6 @@
 #ifndef WHY_FIX_KIND_H
 #define WHY_FIX_KIND_H
 
-#include <stdbool.h>
-
 #include "lib/base/interruption-kind.h"
 
 enum fix_kind {

@@ -21,7 +21,6 @@
 #ifndef WHY_FIX_TEXT_H
 #define WHY_FIX_TEXT_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "host/why/causes.h"

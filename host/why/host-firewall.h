@@ -3,8 +3,6 @@
 #ifndef WHY_HOST_FIREWALL_H
 #define WHY_HOST_FIREWALL_H
 
-#include <stdbool.h>
-
 struct why;
 
 /* Whether @rules, as nft lists them, test that the route to a packet's source uses its input interface. */

@@ -3,8 +3,6 @@
 #ifndef WHY_HOST_PORT_H
 #define WHY_HOST_PORT_H
 
-#include <stdbool.h>
-
 struct why;
 
 bool diagnose_host_port(struct why *w); /* for a port of this host */

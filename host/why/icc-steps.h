@@ -3,8 +3,6 @@
 #ifndef WHY_ICC_STEPS_H
 #define WHY_ICC_STEPS_H
 
-#include <stdbool.h>
-
 struct network;
 struct why;
 

@@ -4,7 +4,6 @@
 #define WHY_INDIRECT_NODE_PATH_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "lib/firewall/nft/nft-trace.h"
 

@@ -3,7 +3,6 @@
 #ifndef WHY_IPV6_PORT_RELAY_H
 #define WHY_IPV6_PORT_RELAY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct ip_addr;

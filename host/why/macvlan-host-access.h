@@ -3,8 +3,6 @@
 #ifndef WHY_MACVLAN_HOST_ACCESS_H
 #define WHY_MACVLAN_HOST_ACCESS_H
 
-#include <stdbool.h>
-
 struct link;
 struct why;
 

@@ -3,8 +3,6 @@
 #ifndef WHY_MTU_BLACK_HOLE_H
 #define WHY_MTU_BLACK_HOLE_H
 
-#include <stdbool.h>
-
 struct why;
 
 /* The probe connects, but large packets are lost. */

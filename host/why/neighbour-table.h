@@ -3,8 +3,6 @@
 #ifndef WHY_NEIGHBOUR_TABLE_H
 #define WHY_NEIGHBOUR_TABLE_H
 
-#include <stdbool.h>
-
 struct why;
 
 /* The target's MAC address in the client's neighbour table.  Return: owned by the caller; "": none. */

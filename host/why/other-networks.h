@@ -7,8 +7,6 @@
 #ifndef WHY_OTHER_NETWORKS_H
 #define WHY_OTHER_NETWORKS_H
 
-#include <stdbool.h>
-
 struct inventory_endpoint;
 struct why;
 

@@ -3,8 +3,6 @@
 #ifndef WHY_OVERLAY_GUEST_H
 #define WHY_OVERLAY_GUEST_H
 
-#include <stdbool.h>
-
 struct why;
 
 /* Reports a probe that the chain RULESET_GUESTS_CHAIN has dropped, with the rule that would admit it. */

@@ -3,7 +3,6 @@
 #ifndef WHY_PORT_LISTENERS_H
 #define WHY_PORT_LISTENERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,8 +3,6 @@
 #ifndef WHY_PROBE_PROGRESS_H
 #define WHY_PROBE_PROGRESS_H
 
-#include <stdbool.h>
-
 struct why;
 
 /* Without a cause, reports how far the probe got and what is ruled out. Return: true. */

@@ -3,8 +3,6 @@
 #ifndef WHY_PROBE_RESULT_H
 #define WHY_PROBE_RESULT_H
 
-#include <stdbool.h>
-
 struct why;
 
 bool diagnose_with_probe(struct why *w); /* sends the probe, and interprets the result */

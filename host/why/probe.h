@@ -4,7 +4,6 @@
 #define WHY_PROBE_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,8 +3,6 @@
 #ifndef WHY_PUBLISH_OPTION_H
 #define WHY_PUBLISH_OPTION_H
 
-#include <stdbool.h>
-
 #include "host/why/causes.h"
 
 struct port_mapping;

@@ -3,8 +3,6 @@
 #ifndef WHY_QUALIFIED_NAME_H
 #define WHY_QUALIFIED_NAME_H
 
-#include <stdbool.h>
-
 struct why;
 
 /*

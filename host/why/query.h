@@ -3,8 +3,6 @@
 #ifndef WHY_QUERY_H
 #define WHY_QUERY_H
 
-#include <stdbool.h>
-
 struct err;
 struct why;
 

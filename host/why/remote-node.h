@@ -3,8 +3,6 @@
 #ifndef WHY_REMOTE_NODE_H
 #define WHY_REMOTE_NODE_H
 
-#include <stdbool.h>
-
 struct trace_drop;
 struct why;
 

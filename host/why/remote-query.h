@@ -8,8 +8,6 @@
 #ifndef WHY_REMOTE_QUERY_H
 #define WHY_REMOTE_QUERY_H
 
-#include <stdbool.h>
-
 struct why;
 
 /* Whether the probe is for a service's published port, and the chosen task is on another node. */

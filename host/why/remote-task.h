@@ -3,8 +3,6 @@
 #ifndef WHY_REMOTE_TASK_H
 #define WHY_REMOTE_TASK_H
 
-#include <stdbool.h>
-
 struct why;
 
 /* Names the task's node if the probe has left for it through one of heddle's own interfaces. */

@@ -3,8 +3,6 @@
 #ifndef WHY_REPAIR_DRY_RUN_H
 #define WHY_REPAIR_DRY_RUN_H
 
-#include <stdbool.h>
-
 #include "host/why/fix-kind.h"
 
 struct why;

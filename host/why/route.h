@@ -3,7 +3,6 @@
 #ifndef WHY_ROUTE_H
 #define WHY_ROUTE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct ip_addr;

@@ -9,7 +9,6 @@
 #ifndef WHY_RULE_COMMAND_H
 #define WHY_RULE_COMMAND_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct trace_drop;

@@ -4,7 +4,6 @@
 #define WHY_SUBNET_OVERLAP_H
 
 #include <net/if.h>
-#include <stdbool.h>
 
 struct ip_addr;
 struct ip_net;

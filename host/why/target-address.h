@@ -3,8 +3,6 @@
 #ifndef WHY_TARGET_ADDRESS_H
 #define WHY_TARGET_ADDRESS_H
 
-#include <stdbool.h>
-
 struct why;
 
 bool diagnose_target_address(struct why *w); /* who has the target address? */

@@ -3,7 +3,6 @@
 #ifndef WHY_TARGET_LISTENERS_H
 #define WHY_TARGET_LISTENERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "host/why/port-listeners.h"

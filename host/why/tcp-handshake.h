@@ -3,8 +3,6 @@
 #ifndef WHY_TCP_HANDSHAKE_H
 #define WHY_TCP_HANDSHAKE_H
 
-#include <stdbool.h>
-
 struct why;
 
 bool diagnose_full_tcp_handshake(struct why *w); /* --connect: the server sees this connection */

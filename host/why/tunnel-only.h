@@ -7,8 +7,6 @@
 #ifndef WHY_TUNNEL_ONLY_H
 #define WHY_TUNNEL_ONLY_H
 
-#include <stdbool.h>
-
 struct allow_flow;
 struct allow_list;
 struct network;

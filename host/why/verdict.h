@@ -4,7 +4,6 @@
 #define WHY_VERDICT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct why;
 

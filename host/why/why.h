@@ -27,7 +27,6 @@
 #ifndef WHY_H
 #define WHY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -29,7 +29,6 @@
 #define KUBERNETES_HTTP_CLIENT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct api;

@@ -11,7 +11,6 @@
 #ifndef KUBERNETES_JSON_STREAM_H
 #define KUBERNETES_JSON_STREAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum json_stream_state {

@@ -11,7 +11,6 @@
 
 #include <curl/curl.h>
 #include <ev.h>
-#include <stdbool.h>
 
 #include "kubernetes/api/http-client.h"
 #include "lib/base/err.h"

@@ -17,8 +17,6 @@
 #ifndef POLICY_AGENT_H
 #define POLICY_AGENT_H
 
-#include <stdbool.h>
-
 struct api;
 struct err;
 struct ev_loop;

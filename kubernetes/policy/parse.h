@@ -18,8 +18,6 @@
 #ifndef POLICY_PARSE_H
 #define POLICY_PARSE_H
 
-#include <stdbool.h>
-
 #include "kubernetes/policy/selectors-and-ip-sets.h"
 #include "lib/base/ip.h"
 

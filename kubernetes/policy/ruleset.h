@@ -23,7 +23,6 @@
 #ifndef POLICY_RULESET_H
 #define POLICY_RULESET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/firewall/nft/nft.h"

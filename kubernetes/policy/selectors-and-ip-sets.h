@@ -22,7 +22,6 @@
 #define POLICY_SELECTORS_AND_IP_SETS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "lib/base/hash-table.h"
 #include "lib/base/ip.h"

@@ -8,7 +8,6 @@
 #define ALLOW_FLOW_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/allow-list.h"

@@ -20,7 +20,6 @@
 #define ALLOW_LIST_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

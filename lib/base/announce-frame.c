@@ -77,7 +77,7 @@ static size_t build_neighbour_advert(const struct ip_addr *ip, const uint8_t mac
 	return sizeof(frame);
 }
 
-_Static_assert(sizeof(struct advert_frame) == ANNOUNCE_FRAME, "ANNOUNCE_FRAME");
+static_assert(sizeof(struct advert_frame) == ANNOUNCE_FRAME, "ANNOUNCE_FRAME");
 
 size_t build_announce_frame(const struct ip_addr *ip, const uint8_t mac[6],
 			    uint8_t ret[ANNOUNCE_FRAME])

@@ -13,7 +13,6 @@
 #define BUILD_ID_H
 
 #include <link.h>
-#include <stdbool.h>
 
 #include "lib/base/version.h"
 

@@ -12,7 +12,6 @@
 #ifndef CONFINE_H
 #define CONFINE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/syscall-filter.h"

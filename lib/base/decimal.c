@@ -3,6 +3,7 @@
 #include "lib/base/decimal.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <string.h>
 
 #define PORT_DIGITS 5
@@ -13,7 +14,7 @@ int64_t decimal_scan(const char **at, int64_t min, int64_t max)
 	int64_t n = 0;
 
 	for (; *end >= '0' && *end <= '9'; end++)
-		if (__builtin_mul_overflow(n, 10, &n) || __builtin_add_overflow(n, *end - '0', &n))
+		if (ckd_mul(&n, n, 10) || ckd_add(&n, n, *end - '0'))
 			return -EINVAL;
 	if (end == *at || n < min || n > max)
 		return -EINVAL;

@@ -10,7 +10,6 @@
 #define BASE_DOCKERD_PROCESS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct err;
 

@@ -7,8 +7,6 @@
 #ifndef BASE_ENGINE_BRIDGES_H
 #define BASE_ENGINE_BRIDGES_H
 
-#include <stdbool.h>
-
 #define DOCKER_DEFAULT_BRIDGE "docker0"
 /* The bridge on which dockerd allocates the ports of containers whose networks give no gateway. */
 #define DOCKER_GWBRIDGE	     "docker_gwbridge"

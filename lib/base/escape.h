@@ -11,7 +11,6 @@
 #define BASE_ESCAPE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

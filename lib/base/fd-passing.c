@@ -16,7 +16,7 @@ void fd_list_close(struct fd_list *fds)
 
 int fd_passing_send(int sock, const void *data, size_t len, const struct fd_list *fds, int flags)
 {
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fds->fd))] = { 0 };
+	alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fds->fd))] = { 0 };
 	struct iovec iov = { (void *)(uintptr_t)data, len };
 	struct msghdr msg = { .msg_iov = &iov, .msg_iovlen = 1 };
 	struct cmsghdr *c = (void *)control;
@@ -33,7 +33,7 @@ int fd_passing_send(int sock, const void *data, size_t len, const struct fd_list
 
 ssize_t fd_passing_receive(int sock, void *data, size_t size, struct fd_list *fds)
 {
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fds->fd))];
+	alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fds->fd))];
 	struct iovec iov = { data, size };
 	struct msghdr msg = { NULL, 0, &iov, 1, control, CMSG_LEN(sizeof(fds->fd)) };
 	const ssize_t len = TEMP_FAILURE_RETRY(recvmsg(sock, &msg, MSG_CMSG_CLOEXEC));

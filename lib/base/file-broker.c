@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -32,7 +31,7 @@ struct request {
 	char path[PATH_MAX];
 };
 
-_Static_assert(MESSAGE_FDS == FD_LIST_MAX, "a request has a socket and the client's descriptors");
+static_assert(MESSAGE_FDS == FD_LIST_MAX, "a request has a socket and the client's descriptors");
 
 static int broker_channel = -1;
 
@@ -102,7 +101,7 @@ static void send_response(int sock, int result, int fd)
 }
 
 /* A successful exec closes the response's socket. */
-static _Noreturn void exec_broker_program(const struct file_broker *b, uint32_t slots,
+[[noreturn]] static void exec_broker_program(const struct file_broker *b, uint32_t slots,
 					  const struct fd_list *received)
 {
 	/* Out of the range to which @exec may move its descriptors. */
@@ -144,7 +143,7 @@ static void handle_request(const struct file_broker *b, const struct request *rq
 	send_response(fds->fd[0], r < 0 ? r : 0, file);
 }
 
-static _Noreturn void run_broker(const struct file_broker *b, int channel)
+[[noreturn]] static void run_broker(const struct file_broker *b, int channel)
 {
 	sigset_t none;
 

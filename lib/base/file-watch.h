@@ -9,7 +9,6 @@
 #ifndef FILE_WATCH_H
 #define FILE_WATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/inotify.h>
@@ -27,7 +26,7 @@ struct file_watch {
 	int64_t last_poll_ms; /* ms */
 	bool has_polled_change;
 	size_t events_offset, events_len; /* of the unread events */
-	_Alignas(struct inotify_event) char events[4096];
+	alignas(struct inotify_event) char events[4096];
 };
 
 #define FILE_WATCH_CLOSED                                                                          \

@@ -12,7 +12,6 @@
 #define HELPER_DAEMON_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,6 @@
 #ifndef IP_PROTOCOL_H
 #define IP_PROTOCOL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* @name: in any case.  Return: its IPPROTO_ number; 0 for any other name. */

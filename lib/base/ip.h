@@ -8,7 +8,6 @@
 #ifndef IP_H
 #define IP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

@@ -3,7 +3,6 @@
 #ifndef KEY_SET_H
 #define KEY_SET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/hash-table.h"

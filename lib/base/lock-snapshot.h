@@ -8,7 +8,6 @@
 #ifndef LOCK_SNAPSHOT_H
 #define LOCK_SNAPSHOT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -9,7 +9,6 @@
 #ifndef LIB_LOCK_H
 #define LIB_LOCK_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "lib/base/well-known-paths.h"

@@ -3,7 +3,6 @@
 #ifndef MAC_H
 #define MAC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

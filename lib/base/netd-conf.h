@@ -7,8 +7,6 @@
 #ifndef BASE_NETD_CONF_H
 #define BASE_NETD_CONF_H
 
-#include <stdbool.h>
-
 struct err;
 
 struct netd_conf_line {

@@ -4,7 +4,6 @@
 #define PLAIN_IFNAME_H
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <string.h>
 
 /* Whether @name has only letters, digits, '_', '.' and '-'.  In a rule, a final * would match a prefix. */

@@ -14,7 +14,6 @@
 #define PORT_MAPPING_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,8 +11,6 @@
 #ifndef SAFE_REGEX_H
 #define SAFE_REGEX_H
 
-#include <stdbool.h>
-
 struct err_text;
 
 #define REGEX_MAX_ATOMS 1000 /* limit on characters, sets and groups after expansion */

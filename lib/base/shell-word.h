@@ -3,8 +3,6 @@
 #ifndef BASE_SHELL_WORD_H
 #define BASE_SHELL_WORD_H
 
-#include <stdbool.h>
-
 /* Whether no character of @word is special to a shell.  True for "". */
 bool shell_word_is_plain(const char *word);
 

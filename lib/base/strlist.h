@@ -3,7 +3,6 @@
 #ifndef BASE_STRLIST_H
 #define BASE_STRLIST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /*

@@ -11,7 +11,6 @@
 #include <linux/sockios.h>
 #include <sched.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -92,7 +91,7 @@ static void on_refused_syscall(int, siginfo_t *info, void *data)
 	if (!is_logged[number % ARRAY_SIZE(is_logged)])
 		log_with_number("seccomp refused system call ", number);
 	is_logged[number % ARRAY_SIZE(is_logged)] = true;
-	RESULT_REGISTER(context) = (__typeof__(RESULT_REGISTER(context)))-EPERM;
+	RESULT_REGISTER(context) = (typeof(RESULT_REGISTER(context)))-EPERM;
 	errno = saved_errno;
 }
 

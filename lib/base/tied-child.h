@@ -14,7 +14,6 @@
 #ifndef TIED_CHILD_H
 #define TIED_CHILD_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct tied_child {

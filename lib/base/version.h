@@ -7,7 +7,6 @@
 #ifndef VERSION_H
 #define VERSION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Such as "3.0.0" or "3.0.0+5.g1b3e46a"; see release/version. */

@@ -20,7 +20,6 @@
 #ifndef ATTACHMENT_LIVENESS_H
 #define ATTACHMENT_LIVENESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct cni_result;

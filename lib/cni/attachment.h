@@ -7,7 +7,6 @@
 #ifndef INTERFACE_PLUGIN_H
 #define INTERFACE_PLUGIN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,8 +3,6 @@
 #ifndef CONFIG_DIR_H
 #define CONFIG_DIR_H
 
-#include <stdbool.h>
-
 struct err;
 
 /* The conflist of heddle's Kubernetes agent. */

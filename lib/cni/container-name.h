@@ -9,8 +9,6 @@
 #ifndef CONTAINER_NAME_H
 #define CONTAINER_NAME_H
 
-#include <stdbool.h>
-
 #define DERIVED_NAME_MARK  "~"
 #define CONTAINER_SHORT_ID 12 /* characters of a container's ID that engines show */
 

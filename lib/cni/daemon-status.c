@@ -3,7 +3,6 @@
 #include "lib/cni/netd-client.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>

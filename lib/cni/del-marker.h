@@ -12,8 +12,6 @@
 #ifndef DEL_MARKER_H
 #define DEL_MARKER_H
 
-#include <stdbool.h>
-
 #define DEL_MARKER_TTL_S 60 /* seconds until a marker expires: the DEL may have failed */
 
 void del_marker_write(const char *host_ifname);

@@ -13,7 +13,6 @@
 #define FIREWALL_CONF_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct ip_addr;
 

@@ -10,8 +10,6 @@
 #ifndef FOREIGN_ATTACHMENT_H
 #define FOREIGN_ATTACHMENT_H
 
-#include <stdbool.h>
-
 struct cni_request;
 
 /* The host end of the veth pair that CHECK expects.  Return: borrowed from @rq. */

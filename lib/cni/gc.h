@@ -8,7 +8,6 @@
 #ifndef GC_H
 #define GC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/cni/owner-tag.h"

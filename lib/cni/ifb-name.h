@@ -4,7 +4,6 @@
 #define IFB_NAME_H
 
 #include <net/if.h>
-#include <stdbool.h>
 
 #define IFB_PREFIX	    "hi"
 #define IFB_UPSTREAM_PREFIX "bwp"

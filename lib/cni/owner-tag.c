@@ -51,8 +51,8 @@ static void encode_base32(char *to, const uint8_t *digest, size_t n_chars)
 void owner_init_network(struct owner *o, const char *network)
 {
 	/* Cache the last network: lists of attachments usually repeat it. */
-	static _Thread_local struct owner last;
-	static _Thread_local char last_name[64];
+	static thread_local struct owner last;
+	static thread_local char last_name[64];
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 
 	if (*last_name && strcmp(network, last_name) == 0) {

@@ -18,7 +18,6 @@
 #define OWNER_TAG_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

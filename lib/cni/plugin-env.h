@@ -12,7 +12,6 @@
 #ifndef PLUGIN_ENV_H
 #define PLUGIN_ENV_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,8 +3,6 @@
 #ifndef REPAIR_PRECONDITIONS_H
 #define REPAIR_PRECONDITIONS_H
 
-#include <stdbool.h>
-
 struct cni_request;
 struct err;
 

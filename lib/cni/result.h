@@ -12,7 +12,6 @@
 #define CNI_RESULT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

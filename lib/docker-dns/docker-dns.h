@@ -18,7 +18,6 @@
 #define DOCKER_DNS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct dns_zone;

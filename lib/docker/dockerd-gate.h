@@ -24,8 +24,6 @@
 #ifndef DOCKERD_GATE_H
 #define DOCKERD_GATE_H
 
-#include <stdbool.h>
-
 #include "lib/base/well-known-paths.h"
 
 #define DOCKERD_SOCKET	  "/run/docker.sock"

@@ -13,7 +13,6 @@
 #define DOCKERD_STORE_H
 
 #include <dirent.h>
-#include <stdbool.h>
 
 #include "lib/base/dns-servers.h"
 #include "lib/docker/engine-network.h"

@@ -8,8 +8,6 @@
 #ifndef DOCKER_DRIVER_KIND_H
 #define DOCKER_DRIVER_KIND_H
 
-#include <stdbool.h>
-
 enum driver_kind {
 	DRIVER_OTHER,
 	DRIVER_HEDDLE,		/* "heddle" */

@@ -8,7 +8,6 @@
 #define DOCKER_ENGINE_INFO_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* Strings are never NULL, and "" means none.  They last as long as the struct. */
 struct engine_info {

@@ -12,7 +12,6 @@
 #define DOCKER_ENGINE_NETWORK_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/docker/driver-kind.h"

@@ -18,7 +18,6 @@
 #define HOST_ACCESS_DEVICE_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/ip.h"

@@ -14,8 +14,6 @@
 #ifndef HOST_ACCESS_FILTER_H
 #define HOST_ACCESS_FILTER_H
 
-#include <stdbool.h>
-
 struct err;
 struct host_access;
 

@@ -3,7 +3,6 @@
 #include "lib/interface/addr-conflict.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/random.h>
 

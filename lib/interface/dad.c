@@ -10,7 +10,6 @@
 #include <netinet/if_ether.h>
 #include <netinet/ip6.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/socket.h>
 

@@ -19,8 +19,6 @@
 #ifndef HOST_DEVICE_MOVE_H
 #define HOST_DEVICE_MOVE_H
 
-#include <stdbool.h>
-
 struct cni_request;
 struct err;
 struct link;

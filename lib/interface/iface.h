@@ -12,8 +12,6 @@
 #ifndef IFACE_H
 #define IFACE_H
 
-#include <stdbool.h>
-
 #include "lib/cni/result.h"
 
 struct cni_request;

@@ -12,7 +12,6 @@
 #define IFB_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/cni/ifb-name.h"

@@ -11,7 +11,6 @@
 #ifndef LAN_REPLY_ROUTING_H
 #define LAN_REPLY_ROUTING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct err;

@@ -9,7 +9,6 @@
 #define LINK_TUNING_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/kernel/link.h"

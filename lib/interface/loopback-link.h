@@ -7,8 +7,6 @@
 #ifndef LOOPBACK_LINK_H
 #define LOOPBACK_LINK_H
 
-#include <stdbool.h>
-
 struct cni_request;
 struct cni_result;
 struct err;

@@ -17,7 +17,6 @@
 #ifndef SOURCE_ROUTING_H
 #define SOURCE_ROUTING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #include <linux/ipv6_route.h>
 #include <linux/netlink.h>
 #include <net/if_arp.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -9,7 +9,6 @@
 #ifndef ADDR_H
 #define ADDR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

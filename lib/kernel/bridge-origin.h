@@ -9,8 +9,6 @@
 #ifndef BRIDGE_ORIGIN_H
 #define BRIDGE_ORIGIN_H
 
-#include <stdbool.h>
-
 struct link;
 
 /* What the caller knows about a bridge.  Either @link or @name is set. */

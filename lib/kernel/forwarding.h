@@ -15,7 +15,6 @@
 #ifndef FORWARDING_H
 #define FORWARDING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct err;

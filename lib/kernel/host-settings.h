@@ -14,7 +14,6 @@
 #ifndef HOST_SETTINGS_H
 #define HOST_SETTINGS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "lib/base/lock.h"

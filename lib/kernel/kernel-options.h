@@ -9,7 +9,6 @@
 #ifndef KERNEL_OPTIONS_H
 #define KERNEL_OPTIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct err;

@@ -9,7 +9,6 @@
 #ifndef LAN_BRIDGE_H
 #define LAN_BRIDGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct err;

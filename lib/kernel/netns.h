@@ -5,7 +5,6 @@
 #ifndef NETNS_H
 #define NETNS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct err;

@@ -21,7 +21,6 @@
 #define NL_H
 
 #include <libmnl/libmnl.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -105,7 +104,7 @@ int nl_query(struct nl *nl, int (*cb)(const struct nlmsghdr *nlh, void *data), v
 	     struct err *e);
 
 /* Set by nl_query() if a dump times out or runs out of memory, which a caller could take for an empty list. */
-extern _Thread_local int nl_dump_errno;
+extern thread_local int nl_dump_errno;
 
 /*
  * Send up to NL_GET_BATCH_SIZE queued get requests in one batch.  @cb receives each reply with the index of

@@ -14,7 +14,6 @@
 #define PROC_WALK_H
 
 #include <dirent.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -11,7 +11,6 @@
 #ifndef ROUTE_EVENTS_H
 #define ROUTE_EVENTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct ip_net;

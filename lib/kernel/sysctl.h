@@ -9,7 +9,6 @@
 #ifndef SYSCTL_H
 #define SYSCTL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

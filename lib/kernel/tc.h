@@ -21,7 +21,6 @@
 #ifndef TC_H
 #define TC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct err;

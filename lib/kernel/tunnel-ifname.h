@@ -3,8 +3,6 @@
 #ifndef TUNNEL_IFNAME_H
 #define TUNNEL_IFNAME_H
 
-#include <stdbool.h>
-
 #include "lib/base/strlist.h"
 
 /* Whether netd creates a WireGuard interface of this whole name.  debian/heddle.prerm has the same names. */

@@ -15,7 +15,6 @@
 #ifndef NAMES_ADDRESS_RECORD_H
 #define NAMES_ADDRESS_RECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #ifndef NAMES_DNS_WIRE_H
 #define NAMES_DNS_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,8 +8,6 @@
 #ifndef NAMES_HOST_NAMES_H
 #define NAMES_HOST_NAMES_H
 
-#include <stdbool.h>
-
 #include "lib/names/dns-wire.h"
 
 /* As in lib/network/conflist.h.  cli/install/host-names.c includes both, so they cannot differ. */

@@ -12,7 +12,6 @@
 #ifndef NAMES_LOOKUP_LOG_H
 #define NAMES_LOOKUP_LOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 #ifndef NAMES_PER_NETWORK_SERVER_ADDRESS_H
 #define NAMES_PER_NETWORK_SERVER_ADDRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/ip.h"

@@ -25,7 +25,6 @@
 #ifndef NAMES_RESPONDER_H
 #define NAMES_RESPONDER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #ifndef NAMES_ZONE_FILE_PRIVATE_H
 #define NAMES_ZONE_FILE_PRIVATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/stat.h>
 #include <sys/types.h>

@@ -13,7 +13,6 @@
 #define NETWORK_CONFLIST_METADATA_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct err;
 struct jnode;

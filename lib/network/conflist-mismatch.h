@@ -10,7 +10,6 @@
 #define NETWORK_CONFLIST_MISMATCH_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/network/update.h"

@@ -10,7 +10,6 @@
 #define NETWORK_CONFLIST_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "lib/cni/firewall-conf.h"
 

@@ -9,7 +9,6 @@
 #ifndef DRIVER_OPTIONS_H
 #define DRIVER_OPTIONS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/ip.h"

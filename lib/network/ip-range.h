@@ -9,8 +9,6 @@
 #ifndef NETWORK_IP_RANGE_H
 #define NETWORK_IP_RANGE_H
 
-#include <stdbool.h>
-
 #include "lib/base/ip.h"
 
 #define IP_RANGE_STRLEN (2 * IP_STRLEN)

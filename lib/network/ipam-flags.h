@@ -8,8 +8,6 @@
 #ifndef NETWORK_IPAM_FLAGS_H
 #define NETWORK_IPAM_FLAGS_H
 
-#include <stdbool.h>
-
 #include "lib/base/strlist.h"
 #include "lib/network/network.h"
 

@@ -13,7 +13,6 @@
 #ifndef NETWORK_UPDATE_H
 #define NETWORK_UPDATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/strlist.h"

@@ -8,8 +8,6 @@
 #ifndef NETWORK_VALIDATE_H
 #define NETWORK_VALIDATE_H
 
-#include <stdbool.h>
-
 struct err;
 struct network;
 struct network_subnet;

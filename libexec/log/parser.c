@@ -29,7 +29,7 @@ static size_t get_response_size(size_t n)
 	return offsetof(struct response, packets) + n * sizeof(struct nflog_packet);
 }
 
-static _Noreturn void run_parser(int channel)
+[[noreturn]] static void run_parser(int channel)
 {
 	static const struct confinement confinement = { .name = PROCESS_NAME };
 	static struct response response;

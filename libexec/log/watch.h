@@ -8,7 +8,6 @@
 #ifndef LOG_WATCH_H
 #define LOG_WATCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/firewall/lists/allow-log.h"

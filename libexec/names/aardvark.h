@@ -12,7 +12,6 @@
 
 #include <ev.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/file-watch.h"

@@ -8,7 +8,6 @@
 #define RESOLV_CONF_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/socket.h>

@@ -12,7 +12,6 @@
 #ifndef NAMES_SET_WRITER_H
 #define NAMES_SET_WRITER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/allow-list.h"

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +22,7 @@
 #define BACKOFF_MS     50   /* doubled after each early exit */
 #define BACKOFF_MAX_MS 5000
 
-_Static_assert(SOCKETS_KINDS <= FILE_BROKER_FDS_MAX, "the broker passes all to a new supervisor");
+static_assert(SOCKETS_KINDS <= FILE_BROKER_FDS_MAX, "the broker passes all to a new supervisor");
 
 static char binary_path[PATH_MAX];
 static struct stat binary_at_start, binary_last_seen;

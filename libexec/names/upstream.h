@@ -20,7 +20,6 @@
 
 #include <ev.h>
 #include <net/if.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

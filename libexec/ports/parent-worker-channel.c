@@ -9,7 +9,7 @@
 int channel_send_message(int channel, const struct message *m)
 {
 	const size_t len = (size_t)((m->fds[0] >= 0) + (m->fds[1] >= 0)) * sizeof(int);
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(m->fds))] = { 0 };
+	alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(m->fds))] = { 0 };
 	struct message copy = *m;
 	struct iovec iov = { &copy, offsetof(struct message, fds) };
 	struct msghdr msg = { .msg_iov = &iov, .msg_iovlen = 1 };
@@ -29,7 +29,7 @@ int channel_send_message(int channel, const struct message *m)
 int channel_receive_message(int channel, struct message *ret)
 {
 	struct message m = { .fds = { -1, -1 } };
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(m.fds))];
+	alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(m.fds))];
 	struct iovec iov = { &m, offsetof(struct message, fds) };
 	struct msghdr msg = { NULL, 0, &iov, 1, control, sizeof(control) };
 	const ssize_t n = TEMP_FAILURE_RETRY(recvmsg(channel, &msg, MSG_CMSG_CLOEXEC));

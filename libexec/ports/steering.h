@@ -12,7 +12,6 @@
 #ifndef STEERING_H
 #define STEERING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -81,7 +81,7 @@ static void send_udp_reply_to_client(const struct udp_flow *f, size_t len)
 				 .dest = id->client.ip4.sin_port,
 				 .len = htons((uint16_t)(sizeof(header) + len)) };
 	struct iovec parts[] = { { &header, sizeof(header) }, { w->buffer, len } };
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))] = { 0 };
+	alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))] = { 0 };
 	union address to = id->client;
 	struct msghdr msg = { &to, address_size(&to), parts, ARRAY_SIZE(parts), control };
 	const struct in6_pktinfo source6 = { id->original_dst.ip6.sin6_addr,
@@ -239,7 +239,7 @@ static struct udp_flow *find_udp_flow(struct worker *w, const struct flow_id *id
 void udp_relay_forward_datagram(struct worker *w, int listener, bool outside)
 {
 	struct flow_id id = { .proto = IPPROTO_UDP, .from_outside = outside };
-	_Alignas(struct cmsghdr) char control[256];
+	alignas(struct cmsghdr) char control[256];
 	struct iovec iov = { w->buffer, sizeof(w->buffer) };
 	struct msghdr msg = { &id.client, sizeof(id.client), &iov, 1, control, sizeof(control) };
 	const ssize_t n = recvmsg(listener, &msg, 0);

@@ -3,7 +3,6 @@
 #ifndef USERS_ADDRESS_POLICY_H
 #define USERS_ADDRESS_POLICY_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct cache_entry;

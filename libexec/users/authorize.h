@@ -3,8 +3,6 @@
 #ifndef USERS_AUTHORIZE_H
 #define USERS_AUTHORIZE_H
 
-#include <stdbool.h>
-
 struct caller;
 struct err;
 struct network;

@@ -3,7 +3,6 @@
 #ifndef USERS_PEER_CRED_H
 #define USERS_PEER_CRED_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct err;

@@ -10,7 +10,6 @@
 #ifndef USERS_HOST_LISTENERS_H
 #define USERS_HOST_LISTENERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

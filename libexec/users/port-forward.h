@@ -33,6 +33,6 @@ void port_forward_wake_reconciler(void);
 int port_forward_wait_until_closed(struct err *e);
 
 /* Reconcile the port forwarding until SIGTERM. No user's attach can block it. */
-void port_forward_run_reconciler(const struct host_conf *host_conf) __attribute__((noreturn));
+[[noreturn]] void port_forward_run_reconciler(const struct host_conf *host_conf);
 
 #endif

@@ -7,8 +7,6 @@
 #ifndef NETD_CLUSTER_DRAIN_FLAG_H
 #define NETD_CLUSTER_DRAIN_FLAG_H
 
-#include <stdbool.h>
-
 struct cluster;
 struct err;
 

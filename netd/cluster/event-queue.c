@@ -32,10 +32,10 @@ struct queued_event {
 		struct endpoint_count_request count_request;
 		struct trace_report trace_report;
 	} payload;
-	_Alignas(max_align_t) uint8_t copies[]; /* the profile, then the row or the body */
+	alignas(max_align_t) uint8_t copies[]; /* the profile, then the row or the body */
 };
 
-#define ALIGNED(n) (((n) + _Alignof(max_align_t) - 1) & ~(_Alignof(max_align_t) - 1))
+#define ALIGNED(n) (((n) + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1))
 
 /* The size of @ev->payload, by the event's kind. */
 static size_t event_payload_size(const struct event *ev)

@@ -20,7 +20,7 @@
 /* A readmission's body: node ID, generation (little-endian), and the cluster key's signature. */
 #define READMISSION_SIGNED_LEN (NODE_ID_LEN + 4)
 
-_Static_assert(DEFINITION_READMISSION_LEN == READMISSION_SIGNED_LEN + NODE_SIG_LEN,
+static_assert(DEFINITION_READMISSION_LEN == READMISSION_SIGNED_LEN + NODE_SIG_LEN,
 	       "the layout of a readmission");
 
 /* Every member pings once a second, and answers at once after this node's start. */

@@ -12,8 +12,6 @@
 #ifndef NETD_CLUSTER_FORGOTTEN_MEMBER_H
 #define NETD_CLUSTER_FORGOTTEN_MEMBER_H
 
-#include <stdbool.h>
-
 struct channel_input;
 struct cluster;
 struct member;

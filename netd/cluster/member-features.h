@@ -13,7 +13,6 @@
 #define NETD_MEMBER_FEATURES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/network/feature-bits.h"

@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <ev.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>

@@ -3,7 +3,6 @@
 #include "netd/loop/deferred-call.h"
 
 #include <errno.h>
-#include <stdbool.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/err.h"

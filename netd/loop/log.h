@@ -18,7 +18,6 @@
 #ifndef NETD_LOG_H
 #define NETD_LOG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum log_level { LOG_ERROR, LOG_WARNING, LOG_INFO, LOG_DEBUG, LOG_LEVELS };

@@ -3,7 +3,6 @@
 #include "netd/loop/metrics.h"
 
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -11,7 +11,6 @@
 #ifndef NETD_METRICS_H
 #define NETD_METRICS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

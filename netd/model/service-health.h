@@ -15,7 +15,6 @@
 #define NETD_SERVICE_HEALTH_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "overlay/rows/endpoint-row.h"

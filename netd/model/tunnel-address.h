@@ -13,8 +13,6 @@
 #ifndef NETD_TUNNEL_ADDRESS_H
 #define NETD_TUNNEL_ADDRESS_H
 
-#include <stdbool.h>
-
 #include "overlay/base/node-id.h"
 
 #define TUNNEL_SLOTS 2 /* maximum WireGuard interfaces, and keys, per node */

@@ -17,7 +17,6 @@
 #define NETD_NAMES_ZONE_WRITER_H
 
 #include <ev.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

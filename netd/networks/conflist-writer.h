@@ -13,7 +13,6 @@
 #define NETD_NETWORKS_CONFLIST_WRITER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct conflists;

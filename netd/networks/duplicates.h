@@ -8,8 +8,6 @@
 #ifndef NETD_NETWORKS_DUPLICATES_H
 #define NETD_NETWORKS_DUPLICATES_H
 
-#include <stdbool.h>
-
 /* Before a removal: third nodes learn of the winner meanwhile, and stop using the duplicate. */
 #define DUPLICATE_DELAY_MS 1000
 #define DUPLICATE_LIMIT_MS 15000

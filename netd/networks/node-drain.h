@@ -13,8 +13,6 @@
 #ifndef NETD_NETWORKS_NODE_DRAIN_H
 #define NETD_NETWORKS_NODE_DRAIN_H
 
-#include <stdbool.h>
-
 struct endpoint;
 struct endpoint_info;
 struct err;

@@ -9,8 +9,6 @@
 #ifndef NETD_UNREACHABLE_ROUTES_H
 #define NETD_UNREACHABLE_ROUTES_H
 
-#include <stdbool.h>
-
 struct cluster_network;
 
 /* Add or delete the routes of @n, if it is encrypted.  A subnet within a directly connected one gets none. */

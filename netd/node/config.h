@@ -17,7 +17,6 @@
 #define NETD_CONFIG_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -7,8 +7,6 @@
 #ifndef NETD_LINK_LIVENESS_H
 #define NETD_LINK_LIVENESS_H
 
-#include <stdbool.h>
-
 #include "lib/base/ip.h"
 
 /**

@@ -23,7 +23,6 @@
 #ifndef NETD_LMDB_STORE_H
 #define NETD_LMDB_STORE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #define NETD_UNDERLAY_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/ip.h"

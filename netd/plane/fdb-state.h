@@ -23,7 +23,6 @@
 #ifndef NETD_FDB_STATE_H
 #define NETD_FDB_STATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/hash-table.h"

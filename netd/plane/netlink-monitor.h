@@ -10,7 +10,6 @@
 #ifndef NETD_NETLINK_MONITOR_H
 #define NETD_NETLINK_MONITOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct err;

@@ -159,7 +159,7 @@ static struct entry_tuple fdb_tuple_from_desired(const struct desired_entry *ent
 	return tuple;
 }
 
-_Static_assert((int)ENTRY_FDB == DESIRED_FDB && (int)ENTRY_NEIGHBOUR == DESIRED_NEIGHBOUR &&
+static_assert((int)ENTRY_FDB == DESIRED_FDB && (int)ENTRY_NEIGHBOUR == DESIRED_NEIGHBOUR &&
 		       (int)ENTRY_PEER == DESIRED_PEER,
 	       "the kinds of desired-fdb.h");
 

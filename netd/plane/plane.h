@@ -26,7 +26,6 @@
 
 #include <jansson.h>
 #include <net/if.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

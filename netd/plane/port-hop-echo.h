@@ -10,7 +10,6 @@
 #ifndef NETD_PORT_HOP_ECHO_H
 #define NETD_PORT_HOP_ECHO_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct err;

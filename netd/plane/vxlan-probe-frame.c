@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <linux/if_packet.h>
 #include <net/ethernet.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/socket.h>
 

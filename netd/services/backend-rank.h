@@ -14,7 +14,6 @@
 #ifndef NETD_SERVICES_BACKEND_RANK_H
 #define NETD_SERVICES_BACKEND_RANK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "netd/plane/services/load-balancer.h"

@@ -10,7 +10,6 @@
 #define NETD_HEALTH_PROBE_H
 
 #include <ev.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/ip.h"

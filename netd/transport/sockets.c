@@ -47,7 +47,7 @@ struct sockets {
 	struct ev_timer accept_timer; /* resumes accepting after a pause */
 	struct sockets_counters counters;
 	uint8_t data[BATCH][SLOT];
-	_Alignas(struct cmsghdr) uint8_t control[BATCH][CONTROL_ROOM];
+	alignas(struct cmsghdr) uint8_t control[BATCH][CONTROL_ROOM];
 };
 
 /* ---- receiving ------------------------------------------------------------------------ */
@@ -371,7 +371,7 @@ int sockets_send_datagram(struct sockets *socks, const struct node_addr *to,
 			  const struct ip_addr *from, const uint8_t *data, size_t len)
 {
 	const struct pair *pair = select_send_socket(socks, to, from);
-	_Alignas(struct cmsghdr) uint8_t control[CONTROL_ROOM] = { 0 };
+	alignas(struct cmsghdr) uint8_t control[CONTROL_ROOM] = { 0 };
 	struct sockaddr_storage s;
 	struct iovec iov = { .iov_base = (void *)data, .iov_len = len };
 	struct msghdr h = { .msg_name = &s, .msg_iov = &iov, .msg_iovlen = 1 };

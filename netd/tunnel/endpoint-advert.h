@@ -28,7 +28,6 @@
 #ifndef NETD_ENDPOINT_ADVERT_H
 #define NETD_ENDPOINT_ADVERT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "overlay/base/env.h"

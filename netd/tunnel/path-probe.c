@@ -251,7 +251,7 @@ static int attach_probe_bpf_filter(int fd, uint8_t family, uint16_t port)
 /* Receive one packet.  Return: false if the queue is empty. */
 static bool receive_one_path_probe(struct path_probe_socket *s, int fd)
 {
-	_Alignas(struct cmsghdr) uint8_t control[CONTROL_ROOM];
+	alignas(struct cmsghdr) uint8_t control[CONTROL_ROOM];
 	uint8_t data[RECEIVE_SIZE];
 	struct sockaddr_storage from = { 0 };
 	struct iovec iov = { .iov_base = data, .iov_len = sizeof(data) };
@@ -312,7 +312,7 @@ void path_probe_socket_send(struct path_probe_socket *s, const struct node_addr 
 			    const struct node_addr *from, int ifindex, const uint8_t *frame,
 			    size_t len)
 {
-	_Alignas(struct cmsghdr) uint8_t control[CONTROL_ROOM] = { 0 };
+	alignas(struct cmsghdr) uint8_t control[CONTROL_ROOM] = { 0 };
 	const bool v4 = to->ip.family == AF_INET;
 	const struct node_addr host = { .ip = to->ip };
 	struct udphdr udp = { .source = htons(from->port ? from->port : s->port),

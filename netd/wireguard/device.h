@@ -14,7 +14,6 @@
 #define NETD_WG_DEVICE_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -19,7 +19,6 @@
 #define NETD_POLICY_ROUTING_H
 
 #include <ev.h>
-#include <stdbool.h>
 
 struct err;
 struct nl;

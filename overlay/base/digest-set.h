@@ -10,7 +10,6 @@
 #ifndef OVERLAY_DIGEST_SET_H
 #define OVERLAY_DIGEST_SET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

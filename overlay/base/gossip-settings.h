@@ -8,8 +8,6 @@
 #ifndef OVERLAY_GOSSIP_SETTINGS_H
 #define OVERLAY_GOSSIP_SETTINGS_H
 
-#include <stdbool.h>
-
 #include "overlay/base/env.h"
 
 struct settings {

@@ -17,7 +17,6 @@
 #ifndef OVERLAY_IDENTITY_H
 #define OVERLAY_IDENTITY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "overlay/base/node-id.h"

@@ -8,7 +8,6 @@
 #ifndef OVERLAY_NODE_ID_H
 #define OVERLAY_NODE_ID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

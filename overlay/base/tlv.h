@@ -14,7 +14,6 @@
 #ifndef OVERLAY_TLV_H
 #define OVERLAY_TLV_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

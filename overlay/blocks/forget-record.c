@@ -11,8 +11,8 @@
 #include "overlay/blocks/block.pb.h"
 #include "overlay/base/bytes.h"
 
-_Static_assert(block_SignedForget_size <= FORGET_BYTES_MAX, "a signed forget fits into its room");
-_Static_assert(block_Forget_size <= sizeof(((block_SignedForget *)0)->forget.bytes),
+static_assert(block_SignedForget_size <= FORGET_BYTES_MAX, "a signed forget fits into its room");
+static_assert(block_Forget_size <= sizeof(((block_SignedForget *)0)->forget.bytes),
 	       "the largest forget can be signed");
 
 static void forget_compute_record_id(struct forget *f)

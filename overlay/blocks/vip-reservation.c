@@ -15,7 +15,7 @@
 #include "overlay/blocks/private.h"
 #include "overlay/members/gossip-core.h"
 
-_Static_assert(RESERVE_SEED_LEN == IDENTITY_SEED_LEN, "a seed makes a key");
+static_assert(RESERVE_SEED_LEN == IDENTITY_SEED_LEN, "a seed makes a key");
 
 static void escrow_sign_cb(void *ctx, const uint8_t *msg, size_t len, uint8_t sig[NODE_SIG_LEN])
 {

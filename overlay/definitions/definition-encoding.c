@@ -17,14 +17,14 @@
 #include "overlay/secure/keyring.h"
 #include "overlay/secure/join-token.h"
 
-_Static_assert(definition_Definition_size <=
+static_assert(definition_Definition_size <=
 		       sizeof(((definition_SignedDefinition *)0)->definition.bytes),
 	       "the largest definition can be signed");
-_Static_assert(definition_SignedDefinition_size <= DEFINITION_SIGNED_MAX, "and fits into its room");
-_Static_assert(definition_Removal_size <= sizeof(((definition_SignedRemoval *)0)->removal.bytes),
+static_assert(definition_SignedDefinition_size <= DEFINITION_SIGNED_MAX, "and fits into its room");
+static_assert(definition_Removal_size <= sizeof(((definition_SignedRemoval *)0)->removal.bytes),
 	       "the largest removal can be signed");
-_Static_assert(definition_SignedRemoval_size <= REMOVAL_SIGNED_MAX, "and fits into its room");
-_Static_assert(DEFINITION_REVOKED_LEN == TOKEN_ID_LEN + 4, "the layout of a revocation");
+static_assert(definition_SignedRemoval_size <= REMOVAL_SIGNED_MAX, "and fits into its room");
+static_assert(DEFINITION_REVOKED_LEN == TOKEN_ID_LEN + 4, "the layout of a revocation");
 
 static const uint8_t definition_prefix[] = "heddle definition 1";
 static const uint8_t removal_prefix[] = "heddle removal 1";
@@ -45,7 +45,7 @@ static const struct {
 	[DEFINITION_READMISSION] = { true, false, DEFINITION_READMISSION_LEN },
 };
 
-_Static_assert(sizeof(kinds) / sizeof(kinds[0]) == DEFINITION_KINDS, "every kind is there");
+static_assert(sizeof(kinds) / sizeof(kinds[0]) == DEFINITION_KINDS, "every kind is there");
 
 bool definition_has_name(uint8_t kind)
 {

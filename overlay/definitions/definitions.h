@@ -167,7 +167,7 @@ static inline struct network_id definition_network(const struct definition_id *i
 {
 	struct network_id n;
 
-	_Static_assert(sizeof(n.bytes) == DEFINITION_ID_LEN, "one id for both");
+	static_assert(sizeof(n.bytes) == DEFINITION_ID_LEN, "one id for both");
 	memcpy(n.bytes, id->bytes, sizeof(n.bytes));
 
 	return n;

@@ -15,7 +15,7 @@
 #define BULK		 64   /* from this queue length, entries from streams are not gossiped */
 #define REQUEST_RETRY_MS 1000 /* until the next announcing member is asked */
 
-_Static_assert(REMOVAL_SIGNED_MAX + TLV_HEADER <= INLINE_MAX, "a removal is sent as it is");
+static_assert(REMOVAL_SIGNED_MAX + TLV_HEADER <= INLINE_MAX, "a removal is sent as it is");
 
 static struct tlv definition_entry_as_tlv(const void *self, uint32_t handle)
 {

@@ -11,7 +11,7 @@
 
 #include "overlay/members/member.pb.h"
 
-_Static_assert(member_SignedProfile_size <= PROFILE_MAX, "a signed profile fits into its room");
+static_assert(member_SignedProfile_size <= PROFILE_MAX, "a signed profile fits into its room");
 
 static struct profile *alloc_member_profile(size_t len)
 {
@@ -29,7 +29,7 @@ void member_profile_free(struct profile *p)
 struct profile *member_profile_sign(const struct env *env, const struct profile *fields,
 				    const uint8_t certificate[NODE_SIG_LEN])
 {
-	_Static_assert(member_Profile_size <= sizeof(((member_SignedProfile *)0)->profile.bytes),
+	static_assert(member_Profile_size <= sizeof(((member_SignedProfile *)0)->profile.bytes),
 		       "the largest profile can be signed");
 	member_SignedProfile s = member_SignedProfile_init_zero;
 	pb_ostream_t inner = pb_ostream_from_buffer(s.profile.bytes, sizeof(s.profile.bytes));

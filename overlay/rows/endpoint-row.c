@@ -13,7 +13,7 @@
 
 #define FIRST_NAMES (sizeof(((endpoint_Endpoint *)0)->name) / (ENDPOINT_NAME_MAX + 1))
 
-_Static_assert(sizeof(((endpoint_Endpoint *)0)->name) +
+static_assert(sizeof(((endpoint_Endpoint *)0)->name) +
 			       sizeof(((endpoint_Endpoint *)0)->more_name) ==
 		       sizeof(((struct endpoint_info *)0)->names),
 	       "the message has room for all names");
@@ -23,7 +23,7 @@ _Static_assert(sizeof(((endpoint_Endpoint *)0)->name) +
 #define HEALTH_BITS 2
 #define HEALTH_MASK 3u
 
-_Static_assert(ENDPOINT_NAMES *HEALTH_BITS <= 32, "the health of all names is a number");
+static_assert(ENDPOINT_NAMES *HEALTH_BITS <= 32, "the health of all names is a number");
 
 static size_t find_endpoint_name_index(const struct endpoint_info *info, const char *name)
 {

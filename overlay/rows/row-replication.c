@@ -20,8 +20,8 @@
 #define CHANGE_MAX		 1024  /* bytes of an encoded change */
 #define RETRANSMIT_MULT		 3     /* transmissions of a change per log10(members) */
 
-_Static_assert(row_Change_size <= CHANGE_MAX, "the largest change fits into its room");
-_Static_assert(row_Change_size + TLV_HEADER <= DATAGRAM_PAYLOAD, "and into a datagram");
+static_assert(row_Change_size <= CHANGE_MAX, "the largest change fits into its room");
+static_assert(row_Change_size + TLV_HEADER <= DATAGRAM_PAYLOAD, "and into a datagram");
 
 static bool is_local_node(const struct rows *rows, const struct node_id *id)
 {

@@ -12,8 +12,8 @@
 #include "overlay/base/bytes.h"
 #include "overlay/rows/row.pb.h"
 
-_Static_assert(row_Head_size <= HEAD_LEN_MAX, "the largest head can be signed");
-_Static_assert(sizeof(((row_SignedHead *)0)->head.bytes) == HEAD_LEN_MAX, "of one size");
+static_assert(row_Head_size <= HEAD_LEN_MAX, "the largest head can be signed");
+static_assert(sizeof(((row_SignedHead *)0)->head.bytes) == HEAD_LEN_MAX, "of one size");
 
 /* Domain separation: each type of data is hashed with its own prefix. */
 enum hashed { OF_KEY = 0, OF_ROW = 1, OF_HEAD = 2 };

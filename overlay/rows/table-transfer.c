@@ -17,8 +17,8 @@
 
 #define KEPT_LEN 4
 
-_Static_assert(sizeof(((row_Table *)0)->kept.bytes) == TABLE_ROWS * KEPT_LEN, "of all rows");
-_Static_assert(TABLE_BYTES + 8 * TABLE_ROWS + row_Table_size + 2 * TLV_HEADER < STREAM_PAYLOAD,
+static_assert(sizeof(((row_Table *)0)->kept.bytes) == TABLE_ROWS * KEPT_LEN, "of all rows");
+static_assert(TABLE_BYTES + 8 * TABLE_ROWS + row_Table_size + 2 * TLV_HEADER < STREAM_PAYLOAD,
 	       "a table goes in one message");
 
 /* ---- writing --------------------------------------------------------------- */

@@ -3,7 +3,6 @@
 #ifndef BRIDGE_GATEWAY_H
 #define BRIDGE_GATEWAY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/ip.h"

@@ -3,7 +3,6 @@
 #ifndef BRIDGE_PORT_H
 #define BRIDGE_PORT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

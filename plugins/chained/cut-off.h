@@ -11,8 +11,6 @@
 #ifndef CUT_OFF_H
 #define CUT_OFF_H
 
-#include <stdbool.h>
-
 struct cni_request;
 
 /*

@@ -8,8 +8,6 @@
 #ifndef BRIDGE_LISTS_H
 #define BRIDGE_LISTS_H
 
-#include <stdbool.h>
-
 struct err;
 struct plugin_call;
 

@@ -39,7 +39,7 @@ static const struct confinement client_confinement = {
 };
 
 /* The exchange is cancelled when the parent closes @channel. */
-static _Noreturn void run_child(struct dhcp_client c, const struct exchange *exchange,
+[[noreturn]] static void run_child(struct dhcp_client c, const struct exchange *exchange,
 				const struct dhcp_lease *lease, int channel)
 {
 	struct exchange_result result = { .lease = *lease };

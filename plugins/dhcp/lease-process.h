@@ -12,7 +12,6 @@
 #define DHCP_LEASE_PROCESS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #define DHCP_RESEND_TIMEOUT_MS 208000 /* upstream's default */
 

@@ -9,7 +9,6 @@
 #ifndef DHCP_MESSAGE_H
 #define DHCP_MESSAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

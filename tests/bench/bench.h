@@ -28,7 +28,6 @@
 #define BENCH_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -142,7 +141,7 @@ struct options {
 extern struct options options;
 
 /* Print a message (and what errno says, if it isn't 0) and end. */
-void die(const char *fmt, ...) __attribute__((format(printf, 1, 2), noreturn));
+[[noreturn]] void die(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /* realloc that dies rather than return NULL. */
 void *grow(void *p, size_t size);
 /* snprintf that dies rather than cut. */

@@ -20,7 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static _Noreturn void steps_die(const char *what)
+[[noreturn]] static void steps_die(const char *what)
 {
 	fprintf(stderr, "steps: %s: %s\n", what, strerror(errno));
 	exit(125);

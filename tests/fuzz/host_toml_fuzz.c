@@ -6,7 +6,6 @@
  */
 #include "tests/fuzz/fuzz.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "host/base/toml-edit.h"

@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <ev.h>
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

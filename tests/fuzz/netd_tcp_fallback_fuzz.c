@@ -8,7 +8,6 @@
 #include "tests/fuzz/fuzz.h"
 
 #include <ev.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>

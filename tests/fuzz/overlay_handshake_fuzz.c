@@ -9,7 +9,6 @@
 #include "tests/fuzz/fuzz.h"
 
 #include <sodium.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "overlay/secure/certificate.h"

@@ -8,7 +8,6 @@
 #include "tests/fuzz/fuzz.h"
 
 #include <sodium.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "lib/base/err.h"

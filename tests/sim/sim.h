@@ -14,7 +14,6 @@
 #ifndef SIM_H
 #define SIM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -10,7 +10,6 @@
 
 #include <arpa/inet.h>
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

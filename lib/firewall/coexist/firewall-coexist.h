@@ -25,7 +25,6 @@
 #ifndef FIREWALL_COEXIST_H
 #define FIREWALL_COEXIST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 /* firewalld-zones - see firewalld-zones.h. */
 #include "lib/firewall/coexist/firewalld-zones.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"

@@ -11,7 +11,6 @@
 #ifndef FIREWALLD_H
 #define FIREWALLD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct err;

@@ -14,7 +14,6 @@
 #define FOREIGN_RULES_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

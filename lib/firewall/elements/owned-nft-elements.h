@@ -25,7 +25,6 @@
 #ifndef OWNED_NFT_ELEMENTS_H
 #define OWNED_NFT_ELEMENTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/firewall/nft/nft.h"

@@ -3,8 +3,6 @@
 #ifndef FASTPATH_FILTERS_H
 #define FASTPATH_FILTERS_H
 
-#include <stdbool.h>
-
 struct err;
 struct nl;
 struct nlmsghdr;

@@ -17,7 +17,6 @@
 #define FASTPATH_TABLE_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

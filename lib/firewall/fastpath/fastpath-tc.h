@@ -17,7 +17,6 @@
 #define FASTPATH_TC_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/lock.h"

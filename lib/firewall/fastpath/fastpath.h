@@ -19,7 +19,6 @@
 #ifndef FASTPATH_H
 #define FASTPATH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct err;

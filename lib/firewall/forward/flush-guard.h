@@ -21,8 +21,6 @@
 #ifndef FLUSH_GUARD_H
 #define FLUSH_GUARD_H
 
-#include <stdbool.h>
-
 struct err;
 struct forward_policy;
 struct link;

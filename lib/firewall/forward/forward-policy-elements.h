@@ -7,8 +7,6 @@
 #ifndef FORWARD_POLICY_ELEMENTS_H
 #define FORWARD_POLICY_ELEMENTS_H
 
-#include <stdbool.h>
-
 struct forward_policy;
 struct nft_set;
 struct owned_elements;

@@ -15,7 +15,6 @@
 #ifndef MASQUERADE_H
 #define MASQUERADE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/ip.h"

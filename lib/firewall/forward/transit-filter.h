@@ -17,7 +17,6 @@
 #ifndef TRANSIT_FILTER_H
 #define TRANSIT_FILTER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct err;

@@ -2,8 +2,6 @@
 /* backend-dispatch - dispatch an operation to the nftables or the iptables backend, see iptables.h. */
 #include "lib/firewall/iptables/iptables.h"
 
-#include <stdbool.h>
-
 #include "lib/base/err.h"
 #include "lib/cni/gc.h"
 

@@ -14,7 +14,6 @@
 #ifndef IPTABLES_H
 #define IPTABLES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

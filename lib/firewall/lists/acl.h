@@ -33,7 +33,6 @@
 #define ACL_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

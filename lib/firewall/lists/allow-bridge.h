@@ -22,7 +22,6 @@
 #ifndef ALLOW_BRIDGE_H
 #define ALLOW_BRIDGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct allow_lists;

@@ -16,7 +16,6 @@
 #ifndef ALLOW_LOG_H
 #define ALLOW_LOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

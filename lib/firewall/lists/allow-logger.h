@@ -10,7 +10,6 @@
 #ifndef ALLOW_LOGGER_H
 #define ALLOW_LOGGER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/firewall/lists/allow-log.h"

@@ -9,7 +9,6 @@
 #define ALLOW_MATCH_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/allow-flow.h"

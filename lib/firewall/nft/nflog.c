@@ -61,7 +61,7 @@ int nflog_bind(uint16_t group)
 	const struct nfulnl_msg_config_mode mode = { htonl(COPY_BYTES), NFULNL_COPY_PACKET };
 	AUTO_FD int fd =
 		socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
-	_Alignas(struct nlmsghdr) char buf[128] = { 0 };
+	alignas(struct nlmsghdr) char buf[128] = { 0 };
 	struct nlmsghdr *nlh = mnl_nlmsg_put_header(buf);
 	struct nfgenmsg *head = mnl_nlmsg_put_extra_header(nlh, sizeof(*head));
 	const int yes = 1, queue_bytes = QUEUE_BYTES;

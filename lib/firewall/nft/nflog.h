@@ -7,7 +7,6 @@
 #ifndef NFLOG_H
 #define NFLOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -23,7 +23,6 @@
 #ifndef NFT_ELEMENT_SYNC_H
 #define NFT_ELEMENT_SYNC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

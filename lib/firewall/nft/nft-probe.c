@@ -3,7 +3,6 @@
 #include "lib/firewall/nft/nft-probe.h"
 
 #include <errno.h>
-#include <stdbool.h>
 
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"

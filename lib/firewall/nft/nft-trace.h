@@ -11,7 +11,6 @@
 #ifndef NFT_TRACE_H
 #define NFT_TRACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/ip.h"

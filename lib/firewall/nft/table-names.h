@@ -7,8 +7,6 @@
 #ifndef FIREWALL_TABLE_NAMES_H
 #define FIREWALL_TABLE_NAMES_H
 
-#include <stdbool.h>
-
 #define COMMENT_PROBE_TABLE "heddle_comments" /* cli/doctor/kernel-features.c */
 #define FASTPATH_TABLE	    "heddle_fastpath" /* fastpath-table.c */
 #define PROBE_TABLE	    "heddle_probe"    /* nft-probe.c */

@@ -33,7 +33,6 @@
 #define PORT_CONDITIONS_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/cni/owner-tag.h"

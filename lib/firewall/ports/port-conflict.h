@@ -11,7 +11,6 @@
 #ifndef PORT_CONFLICT_H
 #define PORT_CONFLICT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -15,7 +15,6 @@
 #ifndef PORT_FAILOVER_H
 #define PORT_FAILOVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/ip.h"

@@ -12,7 +12,6 @@
 #ifndef PORT_RELAY_POLICY_H
 #define PORT_RELAY_POLICY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/ip.h"

@@ -9,8 +9,6 @@
 #ifndef PORT_RELAY_SYNC_H
 #define PORT_RELAY_SYNC_H
 
-#include <stdbool.h>
-
 /* For heddle-ports.  Return: a non-blocking listener, which the caller owns; or a negative errno. */
 int relay_sync_listen(void);
 

@@ -13,7 +13,6 @@
 #define ROUTE_LOCALNET_H
 
 #include <net/if.h>
-#include <stdbool.h>
 
 struct err;
 struct nl;

@@ -3,8 +3,6 @@
 #ifndef PORTS_UNPRIVILEGED_LISTENER_H
 #define PORTS_UNPRIVILEGED_LISTENER_H
 
-#include <stdbool.h>
-
 #include "lib/firewall/ports/port-conflict.h"
 
 /* UID ranges. Source: login.defs(5), UID_MIN; systemd's docs/UIDS-GIDS.md for dynamic users. */

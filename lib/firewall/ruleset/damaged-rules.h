@@ -9,8 +9,6 @@
 #ifndef DAMAGED_RULES_H
 #define DAMAGED_RULES_H
 
-#include <stdbool.h>
-
 struct err;
 struct nl;
 

@@ -3,8 +3,6 @@
 #ifndef IFNAME_RULESET_H
 #define IFNAME_RULESET_H
 
-#include <stdbool.h>
-
 #include "lib/firewall/ruleset/ruleset.h"
 
 struct err;

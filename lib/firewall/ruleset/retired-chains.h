@@ -8,7 +8,6 @@
 #ifndef RETIRED_CHAINS_H
 #define RETIRED_CHAINS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The comment of each chain of a struct ruleset begins with this, and the number of its layout. */

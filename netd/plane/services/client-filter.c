@@ -32,7 +32,7 @@ static const struct nft_table table = { .family = NFPROTO_INET, .name = LB_TABLE
 
 #define TO_TASK	       "ct mark & 0x08000000 != 0 ct status dnat ct direction original "
 #define PUBLISHED_PORT "meta l4proto . ct original proto-dst "
-_Static_assert(LB_CT_MARK == 0x08000000, "TO_TASK");
+static_assert(LB_CT_MARK == 0x08000000, "TO_TASK");
 
 /* One rule for each protocol: without that match, nft 1.0.6 cannot load its own listing of the port. */
 /* clang-format off */

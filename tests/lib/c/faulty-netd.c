@@ -20,10 +20,10 @@
 #include "overlay/blocks/distributed-ipam.h"
 #include "overlay/rows/endpoint-row.h"
 
-__typeof__(endpoint_encode_row) __real_endpoint_encode_row, __wrap_endpoint_encode_row;
-__typeof__(service_def_serialize) __real_service_def_serialize, __wrap_service_def_serialize;
-__typeof__(service_edit_serialize) __real_service_edit_serialize, __wrap_service_edit_serialize;
-__typeof__(blocks_create_address_space) __real_blocks_create_address_space,
+typeof(endpoint_encode_row) __real_endpoint_encode_row, __wrap_endpoint_encode_row;
+typeof(service_def_serialize) __real_service_def_serialize, __wrap_service_def_serialize;
+typeof(service_edit_serialize) __real_service_edit_serialize, __wrap_service_edit_serialize;
+typeof(blocks_create_address_space) __real_blocks_create_address_space,
 	__wrap_blocks_create_address_space;
 
 /* Return: the first line of @path, valid until the next call; "" if there is no such file. */

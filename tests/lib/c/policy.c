@@ -18,7 +18,6 @@
  */
 #include <assert.h>
 #include <ev.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

@@ -29,7 +29,6 @@
 #ifndef EXPLORE_MODEL_H
 #define EXPLORE_MODEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define NODES_MAX 4

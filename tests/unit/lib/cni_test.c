@@ -171,7 +171,7 @@ static void read_back(int fd, char *buf, size_t size)
 }
 
 /* Run the plugin with only the call's environment variables. */
-static void __attribute__((noreturn)) be_plugin(const struct call *c, int in, int out, int err)
+[[noreturn]] static void be_plugin(const struct call *c, int in, int out, int err)
 {
 	clearenv();
 	for (size_t i = 0; i < ENV_MAX && c->env[i]; i++)

@@ -48,7 +48,7 @@ static int teardown(void **)
 }
 
 /* This program has heddle's ELF note. */
-static _Noreturn void run_as_heddle(const char *name)
+[[noreturn]] static void run_as_heddle(const char *name)
 {
 	char byte = 0;
 
@@ -56,7 +56,7 @@ static _Noreturn void run_as_heddle(const char *name)
 	_exit(write(ends[1], &byte, 1) != 1 || read(ends[1], &byte, 1) != 0);
 }
 
-static _Noreturn void run_as_shell(const char *name)
+[[noreturn]] static void run_as_shell(const char *name)
 {
 	(void)dup2(ends[1], STDIN_FILENO);
 	(void)dup2(ends[1], STDOUT_FILENO);
@@ -65,7 +65,7 @@ static _Noreturn void run_as_shell(const char *name)
 }
 
 /* Both parent and child have @name, and only the child is in a new PID namespace. */
-static _Noreturn void run_in_pid_namespace(const char *name)
+[[noreturn]] static void run_in_pid_namespace(const char *name)
 {
 	(void)prctl(PR_SET_NAME, name);
 	if (unshare(CLONE_NEWPID) == 0 && fork() == 0)

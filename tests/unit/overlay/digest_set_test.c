@@ -2,7 +2,6 @@
 /* digest_set_test - the digest set, compared with a plain list */
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>

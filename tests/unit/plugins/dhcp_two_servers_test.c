@@ -79,7 +79,7 @@ static struct world {
 static int peer = -1;
 static bool is_raw;
 
-static _Noreturn void fail_seed(const char *condition)
+[[noreturn]] static void fail_seed(const char *condition)
 {
 	fprintf(stdout, "seed %u at %lld ms: %s\n", w->seed, (long long)w->now, condition);
 	fflush(stdout);

@@ -351,8 +351,7 @@ static void parse_log_options(struct command_line *line, struct log_view *v)
 	clock_gettime(CLOCK_REALTIME, &now);
 	if (!since)
 		return;
-	if (timestamp_parse(since, &now, &time) < 0 ||
-	    ckd_mul(&v->since_us, time.tv_sec, US_PER_S))
+	if (timestamp_parse(since, &now, &time) < 0 || ckd_mul(&v->since_us, time.tv_sec, US_PER_S))
 		command_exit_usage(
 			line,
 			"--since: \"%s\" is neither a duration, such as 10m, nor a time, "

@@ -17,9 +17,6 @@ int network_flag_parse_pair(const struct command_option *o, const char *arg, str
 /* jansson and all readers of a conflist need UTF-8.  Return: 0 or -EINVAL. */
 int network_flag_check_utf8(const char *text, struct err *e);
 
-#define NETWORK_DNS_FLAG_HINT                                                                      \
-	{                                                                                          \
-		"--dns takes no address", "use --dns-servers"                                      \
-	}
+#define NETWORK_DNS_FLAG_HINT { "--dns takes no address", "use --dns-servers" }
 
 #endif

@@ -116,7 +116,7 @@ static int read_resolv_confs_in_child(const struct sample *s, struct resolv_conf
 					    s->count * sizeof(*ret), READ_TIMEOUT_MS);
 
 	static_assert(ARRAY_SIZE(s->containers) * sizeof(*ret) <= PIPE_BUF,
-		       "the write is not atomic");
+		      "the write is not atomic");
 	if (r == -ETIMEDOUT)
 		return err_msg(e, ETIMEDOUT,
 			       "cannot read the containers' resolv.conf: the file system of one "

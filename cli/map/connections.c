@@ -34,8 +34,8 @@ enum {
 #define FIRST_EPHEMERAL_PORT 32768 /* default start of ip_local_port_range */
 #define MAX_ENTRIES	     1000  /* entries per container; the rest are merged */
 #define PROBE_AGE_MS	     5000  /* the default timeout of a health check */
-#define JUST_ENDED_MS	     2000 /* a connection that ended since then shows that the server answers */
-#define TIME_WAIT_MS	     60000 /* the kernel's TCP_TIMEWAIT_LEN */
+#define JUST_ENDED_MS 2000  /* a connection that ended since then shows that the server answers */
+#define TIME_WAIT_MS  60000 /* the kernel's TCP_TIMEWAIT_LEN */
 
 struct connection_scan {
 	const struct host_conf *host_conf;

@@ -20,8 +20,8 @@
 #include "lib/base/file.h"
 #include "lib/docker/dockerd-client.h"
 
-#define MAX_AGE_S	30
-#define SETTLE_S	3 /* an engine lists a container a moment after it has created its interfaces */
+#define MAX_AGE_S 30
+#define SETTLE_S  3 /* an engine lists a container a moment after it has created its interfaces */
 #define RENEWAL_WAIT_S	4  /* well below the time after which the page counts as stale */
 #define PAUSE_FACTOR	30 /* renewals for crashes take about a thirtieth of the time at most */
 #define MAX_CACHE_BYTES (64 << 20)

@@ -139,7 +139,7 @@ static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 static const char *const dashes[] = { "\u2012", "\u2013", "\u2014", "\u2212" };
 
 [[noreturn]] static void exit_with_usage(const struct command_line *line,
-						      const struct message *message)
+					 const struct message *message)
 {
 	message_print(line->name, message);
 	argp_help(&(struct argp){ 0 }, stderr, ARGP_HELP_SEE, (char *)line->name);

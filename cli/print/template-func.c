@@ -417,7 +417,7 @@ MAKER(len)
 	return NULL;
 }
 
-MAKER(not )
+MAKER(not)
 {
 	return json_boolean(!template_is_truthy(args[0]));
 }

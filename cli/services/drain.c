@@ -242,10 +242,10 @@ static int count_container_connections(const struct host_conf *host_conf, const 
 
 /* ---- drain -------------------------------------------------------------------------- */
 
-#define POLL_MS	      200  /* between two counts */
-#define GOSSIP_MS     1000 /* for gossip to reach nodes that have not acknowledged */
-#define UDP_IDLE_MS   3000 /* without a datagram, after which UDP counts as drained */
-#define UDP_MOVE_MS   200 /* for nodes that have acknowledged a stop to delete the task's UDP flows */
+#define POLL_MS	    200	 /* between two counts */
+#define GOSSIP_MS   1000 /* for gossip to reach nodes that have not acknowledged */
+#define UDP_IDLE_MS 3000 /* without a datagram, after which UDP counts as drained */
+#define UDP_MOVE_MS 200 /* for nodes that have acknowledged a stop to delete the task's UDP flows */
 #define KILL_DELAY_MS 900 /* limit on a drain before SIGKILL, so that it is sent within a second */
 
 bool drain_parse_timeout(const char *text, unsigned int *ret)

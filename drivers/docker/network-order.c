@@ -152,7 +152,7 @@ static struct ranked_network rank_network(const struct engine_container *contain
 	/* Docker's resolver has no names of the default network, and forwards them. */
 	json_t *names = strcmp(name, "bridge") == 0 ? json_array()
 						    : list_docker_names(container, endpoint);
-	size_t n_gateways = (size_t) !!*endpoint->addresses[ENGINE_IPV4].gateway +
+	size_t n_gateways = (size_t)!!*endpoint->addresses[ENGINE_IPV4].gateway +
 			    !!*endpoint->addresses[ENGINE_IPV6].gateway;
 
 	/* dockerd does not know the gateways of an endpoint with a spare (sandbox.h). */

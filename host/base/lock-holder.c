@@ -24,7 +24,7 @@
 #include "lib/base/memory.h"
 
 #define REPORT_AFTER_MS 3000
-#define NEW_WAIT_MS	(4 * LOCK_WAIT_NOTIFY_MS) /* a longer gap means that the last wait has ended */
+#define NEW_WAIT_MS (4 * LOCK_WAIT_NOTIFY_MS) /* a longer gap means that the last wait has ended */
 
 /* Whether the descriptor @fd of @pid has a lock on @ino that overlaps @range. */
 static bool has_lock(pid_t pid, const char *fd, ino_t ino, const struct flock *range)

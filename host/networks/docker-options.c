@@ -23,7 +23,7 @@ static int check_entry_option(const struct network *net, const char *key, const 
 			      struct err *e)
 {
 	struct network_pair pair = { (char *)(uintptr_t)key, (char *)(uintptr_t)value };
-	const struct network docker_network = { .driver = (char *)(uintptr_t) "heddle",
+	const struct network docker_network = { .driver = (char *)(uintptr_t)"heddle",
 						.options = { &pair, 1 } };
 	struct driver_options wanted, actual;
 	const char *state = NULL;

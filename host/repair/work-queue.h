@@ -23,8 +23,8 @@
 #define WORK_REPEATS_FREE   5 /* repetitions of a repair that are not held back */
 #define WORK_HOLD_FIRST_MS  1000
 #define WORK_HOLD_LAST_MS   30000
-#define WORK_CALM_MS	    10000 /* without a repair after the hold: the repetitions are forgotten */
-#define WORK_RECENT	    4	  /* different repairs that are remembered for an item */
+#define WORK_CALM_MS 10000 /* without a repair after the hold: the repetitions are forgotten */
+#define WORK_RECENT  4	   /* different repairs that are remembered for an item */
 
 struct work_item {
 	char *key;

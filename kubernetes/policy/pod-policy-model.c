@@ -344,7 +344,7 @@ static bool fill_policy_set(struct policy *p, struct policy_set *s, int64_t *bud
 /* Fill the sets of a chain's next rules as far as @budget lasts. Return: whether it is complete. */
 static bool prepare_policy_chain(struct policy *p, struct policy_chain *c, int64_t *budget)
 {
-	for (; c->n_prepared_rules<c->allow_rules.count && * budget> 0;
+	for (; c->n_prepared_rules < c->allow_rules.count && *budget > 0;
 	     c->n_prepared_rules++, *budget -= RULE_COST) {
 		const struct policy_rule *allow_rule = &c->allow_rules.list[c->n_prepared_rules];
 

@@ -49,8 +49,8 @@ enum policy_kind { POLICY_NAMESPACE, POLICY_POD, POLICY_POLICY, POLICY_KINDS };
 /* The nftables chain that filters one direction of a pod's traffic. */
 struct policy_chain {
 	struct policy_chain *next;
-	char name[IFNAMSIZ]; /* hash of everything its rules depend on */
-	char *description;   /* "ingress of NS: POLICY, …"; NULL: left by a previous process */
+	char name[IFNAMSIZ];	  /* hash of everything its rules depend on */
+	char *description;	  /* "ingress of NS: POLICY, …"; NULL: left by a previous process */
 	uint32_t skb_priority_id; /* unique among chains; see ruleset.h */
 	enum policy_direction direction;
 	struct policy_rules allow_rules;

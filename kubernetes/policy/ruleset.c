@@ -39,9 +39,7 @@
 	{ "errors, and neighbour discovery", "ct state related,untracked accept" },                \
 		{ "answers that are no longer allowed",                                            \
 		  "ct direction reply ct mark & 0x10000000 != 0 drop" },                           \
-	{                                                                                          \
-		"answers", "ct direction reply accept"                                             \
-	}
+		{ "answers", "ct direction reply accept" }
 #define ADDRESS_DISPATCH_RULES                                                                     \
 	{ "a pod to itself", "ip saddr . ip daddr @self4 accept" },                                \
 		{ "a pod to itself", "ip6 saddr . ip6 daddr @self6 accept" },                      \
@@ -49,9 +47,7 @@
 		{ "from a pod with policies", "ip6 saddr vmap @egress6" },                         \
 		{ "to a pod with policies", "ip daddr vmap @ingress4" },                           \
 		{ "to a pod with policies", "ip6 daddr vmap @ingress6" },                          \
-	{                                                                                          \
-		"allowed again", "ct mark & 0x10000000 != 0 ct mark set ct mark & 0xefffffff"      \
-	}
+		{ "allowed again", "ct mark & 0x10000000 != 0 ct mark set ct mark & 0xefffffff" }
 
 /* Traffic from or to the host itself bypasses this hook, so the kubelet always reaches its pods. */
 static const struct nft_rule forward[] = {

@@ -102,7 +102,7 @@ static void send_response(int sock, int result, int fd)
 
 /* A successful exec closes the response's socket. */
 [[noreturn]] static void exec_broker_program(const struct file_broker *b, uint32_t slots,
-					  const struct fd_list *received)
+					     const struct fd_list *received)
 {
 	/* Out of the range to which @exec may move its descriptors. */
 	const int response = fcntl(received->fd[0], F_DUPFD_CLOEXEC, 2 * MESSAGE_FDS);

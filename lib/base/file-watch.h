@@ -29,10 +29,7 @@ struct file_watch {
 	alignas(struct inotify_event) char events[4096];
 };
 
-#define FILE_WATCH_CLOSED                                                                          \
-	{                                                                                          \
-		.epoll_fd = -1, .inotify_fd = -1, .timer_fd = -1                                   \
-	}
+#define FILE_WATCH_CLOSED { .epoll_fd = -1, .inotify_fd = -1, .timer_fd = -1 }
 
 /*
  * Return: 0, also without inotify; or an errno such as -EMFILE, after which @w is closed.  A closed

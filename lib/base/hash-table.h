@@ -28,7 +28,7 @@ struct hash_table {
 	uint32_t count, n_buckets;
 };
 
-#define HASH_ENTRY(type, member, node) ((type *)((char *)(node)-offsetof(type, member)))
+#define HASH_ENTRY(type, member, node) ((type *)((char *)(node) - offsetof(type, member)))
 
 uint32_t hash_table_fnv1a(const void *key, size_t len);
 

@@ -16,8 +16,8 @@
 
 #define DEFAULT_HEDDLE_STATE_DIR "/var/lib/heddle"
 #define NETD_DATA_SUBDIR	 "netd" /* of the state directory: netd's default data-dir */
-#define DOCKER_IDS_SUBDIR	 "docker" /* of the state directory; see host/networks/docker-id-map.h */
-#define DOCKER_IDS_ADOPTED	 "adopted" /* the one symlink in it that is not named after an ID */
+#define DOCKER_IDS_SUBDIR  "docker"  /* of the state directory; see host/networks/docker-id-map.h */
+#define DOCKER_IDS_ADOPTED "adopted" /* the one symlink in it that is not named after an ID */
 
 #define FIREWALLD_HELPER "heddle-firewalld" /* a program beside the plugins */
 
@@ -48,10 +48,8 @@
 
 /* Initializes an array with the default netavark_plugin_dirs.  Source: containers.conf(5). */
 #define NETAVARK_PLUGIN_DIRS                                                                       \
-	{                                                                                          \
-		"/usr/local/libexec/netavark", "/usr/libexec/netavark", "/usr/local/lib/netavark", \
-			"/usr/lib/netavark"                                                        \
-	}
+	{ "/usr/local/libexec/netavark", "/usr/libexec/netavark", "/usr/local/lib/netavark",       \
+	  "/usr/lib/netavark" }
 
 /* ---- the system ---- */
 

@@ -16,7 +16,7 @@ static int compare_attachment_keys(const void *a, const void *b)
 void gc_init_valid_attachments(struct gc *gc, const char *network,
 			       const struct cni_attachment *valid, size_t n_valid)
 {
-	char(*keys)[OWNER_KEY_LEN] = xcalloc(n_valid, sizeof(*keys));
+	char (*keys)[OWNER_KEY_LEN] = xcalloc(n_valid, sizeof(*keys));
 	struct owner owner;
 
 	for (size_t i = 0; i < n_valid; i++) {

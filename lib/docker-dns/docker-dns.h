@@ -27,7 +27,7 @@ struct zone_entry;
 
 #define NETWORK_ORDER_SUFFIX ".networks" /* drivers/docker/network-order.h */
 #define RESOLVER_ADDRESS     "127.0.0.11"
-#define RESOLVER_PORT	     4 /* unassigned by IANA; port 53 stays free for servers in the container */
+#define RESOLVER_PORT 4 /* unassigned by IANA; port 53 stays free for servers in the container */
 
 struct docker_dns_view {
 	const struct sandbox_state *sandbox_state;

@@ -114,7 +114,7 @@ static int load_program(const char *name, const struct bpf_insn socket_select_in
 	attr.expected_attach_type = BPF_SK_LOOKUP;
 	attr.insns = (uintptr_t)program;
 	attr.insn_cnt = (uint32_t)pass_index + 2;
-	attr.license = (uintptr_t) "GPL";
+	attr.license = (uintptr_t)"GPL";
 	snprintf(attr.prog_name, sizeof(attr.prog_name), "%s", name);
 
 	return call_bpf(BPF_PROG_LOAD, &attr);

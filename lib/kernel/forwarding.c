@@ -26,7 +26,7 @@ struct saved_settings {
 	struct {
 		char path[SYSCTL_NAME_SIZE], value[VALUE_SIZE];
 		char ifname[IFNAMSIZ]; /* empty for a global setting */
-	} * list;
+	} *list;
 	size_t count, capacity;
 };
 

@@ -174,9 +174,7 @@ struct nl_field {
 	size_t offset, size;
 };
 #define NL_FIELD(attr, type, of, member)                                                           \
-	{                                                                                          \
-		(attr), (type), offsetof(of, member), sizeof(((of *)0)->member)                    \
-	}
+	{ (attr), (type), offsetof(of, member), sizeof(((of *)0)->member) }
 
 /* Store @attr in the member of @ret that @fields maps it to, if any.  A size of 0 ends @fields. */
 void nl_attr_store_field(const struct nlattr *attr, const struct nl_field fields[], void *ret);

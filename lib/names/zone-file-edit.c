@@ -67,7 +67,7 @@ struct edit {
 	size_t added_len; /* bytes */
 	struct edit_line {
 		size_t offset, len; /* including the newline */
-	} * removed;
+	} *removed;
 	size_t n_removed;
 };
 

@@ -151,7 +151,7 @@ static void patch_key(json_t *doc, const char *key, json_t *old, json_t *new)
 	else
 		in_file = NULL;
 
-	if (!new &&json_object_size(in_file) == 0 && json_array_size(in_file) == 0)
+	if (!new && json_object_size(in_file) == 0 && json_array_size(in_file) == 0)
 		json_object_del(doc, key);
 	else if (!in_file)
 		json_object_set(doc, key, new);

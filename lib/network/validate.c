@@ -53,8 +53,8 @@ struct error_list {
 	size_t count;
 };
 
-static void __attribute__((format(printf, 2, 3)))
-add_error(struct error_list *errors, const char *fmt, ...)
+static void __attribute__((format(printf, 2, 3))) add_error(struct error_list *errors,
+							    const char *fmt, ...)
 {
 	AUTO_FREE char *before = errors->text, *line = NULL;
 	va_list ap;

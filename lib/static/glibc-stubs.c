@@ -9,9 +9,9 @@
 
 /* Saves 70 KB: no plugin scans floating-point numbers or uses wide-character streams. */
 #define NEVER(function)                                                                            \
-	[[noreturn]] void never_##function(void) __asm__("__" #function "_internal")                  \
+	[[noreturn]] void never_##function(void) __asm__("__" #function "_internal")               \
 		__attribute__((weak, used));                                                       \
-	[[noreturn]] void never_##function(void)                                                      \
+	[[noreturn]] void never_##function(void)                                                   \
 	{                                                                                          \
 		abort();                                                                           \
 	}

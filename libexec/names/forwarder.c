@@ -39,7 +39,7 @@ struct listed_query {
 		struct lookup_record record;
 		struct allow_log_entry event;
 		struct strlist entry_names; /* of the entries that cover the name */
-	} * records;
+	} *records;
 	size_t n_records;
 	bool is_audited;     /* the name may be listed soon */
 	ev_io set_writer_io; /* while the response is held */

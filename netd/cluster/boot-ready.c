@@ -28,9 +28,9 @@
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
 
-#define POLL_MS		 500
-#define MEMBER_WAIT_MS	 3000 /* wait for members after the link is first seen to work */
-#define LINK_WAIT_MS	 70000 /* wait without a working link: a switch may take 50 s to open a port */
+#define POLL_MS	       500
+#define MEMBER_WAIT_MS 3000 /* wait for members after the link is first seen to work */
+#define LINK_WAIT_MS 70000  /* wait without a working link: a switch may take 50 s to open a port */
 #define CONVERGE_WAIT_MS 5000 /* wait for definitions to converge after the first response */
 
 void boot_ready_start_waiting(struct cluster *c)

@@ -21,7 +21,7 @@
 #define READMISSION_SIGNED_LEN (NODE_ID_LEN + 4)
 
 static_assert(DEFINITION_READMISSION_LEN == READMISSION_SIGNED_LEN + NODE_SIG_LEN,
-	       "the layout of a readmission");
+	      "the layout of a readmission");
 
 /* Every member pings once a second, and answers at once after this node's start. */
 #define SILENCE_MS	 5000

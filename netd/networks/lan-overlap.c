@@ -28,7 +28,7 @@
 
 #define LANS_MAX    64
 #define BRIDGES_MAX 256
-#define ROWS_MAX    512 /* of the 2,048 that a node may have; further subnets are only checked here */
+#define ROWS_MAX 512 /* of the 2,048 that a node may have; further subnets are only checked here */
 
 static const struct network_id cluster_wide;
 

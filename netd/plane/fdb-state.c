@@ -192,7 +192,7 @@ void fdb_state_begin_dump(struct fdb_table *t, unsigned int kinds)
 {
 	for (struct fdb_entry *entry = NULL; (entry = fdb_state_next_entry(t, entry));)
 		if (kinds & ENTRY_BIT(entry->tuple.kind))
-			entry->state &= (uint16_t) ~(SEEN_ANYWHERE | ENTRY_MISMATCH | ENTRY_FRESH);
+			entry->state &= (uint16_t)~(SEEN_ANYWHERE | ENTRY_MISMATCH | ENTRY_FRESH);
 }
 
 void fdb_state_mark_seen_in_dump(struct fdb_table *t, const struct entry_tuple *tuple,
@@ -237,7 +237,7 @@ uint32_t fdb_state_end_dump(struct fdb_table *t, unsigned int kinds)
 
 		if (!(kinds & ENTRY_BIT(entry->tuple.kind)) || entry->state & ENTRY_FRESH)
 			continue;
-		entry->state &= (uint16_t) ~(ENTRY_IN_SYNC | ENTRY_PRESENT);
+		entry->state &= (uint16_t)~(ENTRY_IN_SYNC | ENTRY_PRESENT);
 		if (entry->state & SEEN_ANYWHERE)
 			entry->state |= ENTRY_PRESENT;
 		if (same)
@@ -275,7 +275,7 @@ void fdb_state_mark_installed(struct fdb_entry *entry)
 
 void fdb_state_mark_deleted(struct fdb_table *t, struct fdb_entry *entry)
 {
-	entry->state &= (uint16_t) ~(ENTRY_PRESENT | ENTRY_IN_SYNC | ENTRY_TO_DELETE);
+	entry->state &= (uint16_t)~(ENTRY_PRESENT | ENTRY_IN_SYNC | ENTRY_TO_DELETE);
 	entry->state |= ENTRY_FRESH;
 	if (entry->state & (ENTRY_WANTED | ENTRY_QUEUED))
 		return;

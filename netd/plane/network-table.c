@@ -160,8 +160,8 @@ static struct entry_tuple fdb_tuple_from_desired(const struct desired_entry *ent
 }
 
 static_assert((int)ENTRY_FDB == DESIRED_FDB && (int)ENTRY_NEIGHBOUR == DESIRED_NEIGHBOUR &&
-		       (int)ENTRY_PEER == DESIRED_PEER,
-	       "the kinds of desired-fdb.h");
+		      (int)ENTRY_PEER == DESIRED_PEER,
+	      "the kinds of desired-fdb.h");
 
 void plane_update_desired_fdb(void *p, const struct desired_entry *before,
 			      const struct desired_entry *after)

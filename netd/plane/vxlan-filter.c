@@ -502,7 +502,7 @@ int vxlan_filter_remove_network(struct plane *p, struct plane_net *net, struct e
 		if (peer->tuple.kind != ENTRY_PEER || !(peer->state & ENTRY_PRESENT))
 			continue;
 		vxlan_filter_put_peer_vtep(&b, net, &peer->tuple.ip, false);
-		peer->state &= (uint16_t) ~(ENTRY_PRESENT | ENTRY_IN_SYNC);
+		peer->state &= (uint16_t)~(ENTRY_PRESENT | ENTRY_IN_SYNC);
 	}
 	r = nft_commit(&b, e);
 	net->in_filter = false;
@@ -521,7 +521,7 @@ struct filter_dump {
 	struct filter_orphan {
 		const struct nft_set *set;
 		struct nft_value key;
-	} * orphans;
+	} *orphans;
 	size_t n_orphans, capacity;
 };
 

@@ -40,8 +40,8 @@ struct ev_loop;
 #define PATH_PROBE_LEN                                                                             \
 	(FRAME_HEAD_LEN + PATH_PROBE_PLAINTEXT_LEN + FRAME_TAG_LEN) /* of a plain probe */
 #define PATH_PROBE_LEN_MAX 256 /* longest plain probe accepted: later releases may add fields */
-#define PATH_PROBE_MAX	   1392 /* MTU probe: 1,280 bytes in VXLAN, padded and encrypted by WireGuard */
-#define PATH_PROBE_INDEX   0x68656568 /* the same in both byte orders */
+#define PATH_PROBE_MAX 1392 /* MTU probe: 1,280 bytes in VXLAN, padded and encrypted by WireGuard */
+#define PATH_PROBE_INDEX 0x68656568 /* the same in both byte orders */
 
 /* A nonce is valid for at least this long, and at most twice as long. */
 #define PATH_PROBE_PERIOD_MS 8000

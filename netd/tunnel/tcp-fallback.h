@@ -19,7 +19,7 @@
 
 #include "netd/transport/preauth.h"
 
-#define TCP_FALLBACK_CONNS	(64 + PREAUTH_SLOTS) /* unauthenticated ones cannot crowd out nodes */
+#define TCP_FALLBACK_CONNS (64 + PREAUTH_SLOTS) /* unauthenticated ones cannot crowd out nodes */
 #define TCP_FALLBACK_PACKET_MAX 2048
 #define TCP_FALLBACK_QUEUE_MAX	(256 * 1024) /* send queue limit per connection, in bytes */
 

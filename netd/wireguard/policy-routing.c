@@ -153,9 +153,7 @@ static const struct nft_rule unmark[] = {
 };
 
 #define CHAIN(name, priority, rules)                                                               \
-	{                                                                                          \
-		{ &table, name, "filter", NF_INET_PRE_ROUTING, priority }, rules                   \
-	}
+	{ { &table, name, "filter", NF_INET_PRE_ROUTING, priority }, rules }
 
 /* Ensure the chains for the interface @name, or remove them if it is NULL. */
 static int set_mark_chains(const char *name, bool must_rebuild, struct err *e)

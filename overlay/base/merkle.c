@@ -85,7 +85,7 @@ void merkle_root_cached(const struct merkle_leaves *leaves, struct merkle_cache 
 
 void merkle_cache_invalidate(struct merkle_cache *cache, uint64_t key_hash)
 {
-	cache->valid_mask &= (uint16_t) ~(1u << (key_hash >> 60));
+	cache->valid_mask &= (uint16_t)~(1u << (key_hash >> 60));
 }
 
 /* ---- ranges of ids --------------------------------------------------------- */

@@ -13,7 +13,7 @@
 
 static_assert(block_SignedForget_size <= FORGET_BYTES_MAX, "a signed forget fits into its room");
 static_assert(block_Forget_size <= sizeof(((block_SignedForget *)0)->forget.bytes),
-	       "the largest forget can be signed");
+	      "the largest forget can be signed");
 
 static void forget_compute_record_id(struct forget *f)
 {

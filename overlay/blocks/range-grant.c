@@ -14,7 +14,7 @@
 
 static_assert(block_SignedGrant_size <= GRANT_BYTES_MAX, "a signed link fits into its room");
 static_assert(block_Grant_size <= sizeof(((block_SignedGrant *)0)->grant.bytes),
-	       "the largest link can be signed");
+	      "the largest link can be signed");
 
 void grant_free(struct grant *grant)
 {

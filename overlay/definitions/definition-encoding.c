@@ -18,11 +18,11 @@
 #include "overlay/secure/join-token.h"
 
 static_assert(definition_Definition_size <=
-		       sizeof(((definition_SignedDefinition *)0)->definition.bytes),
-	       "the largest definition can be signed");
+		      sizeof(((definition_SignedDefinition *)0)->definition.bytes),
+	      "the largest definition can be signed");
 static_assert(definition_SignedDefinition_size <= DEFINITION_SIGNED_MAX, "and fits into its room");
 static_assert(definition_Removal_size <= sizeof(((definition_SignedRemoval *)0)->removal.bytes),
-	       "the largest removal can be signed");
+	      "the largest removal can be signed");
 static_assert(definition_SignedRemoval_size <= REMOVAL_SIGNED_MAX, "and fits into its room");
 static_assert(DEFINITION_REVOKED_LEN == TOKEN_ID_LEN + 4, "the layout of a revocation");
 

@@ -58,7 +58,7 @@ static uint16_t get_or_create_broadcast_lane(struct broadcast_queue *queue, uint
 	if (i < queue->n_lanes)
 		return i;
 	queue->lanes = xreallocarray(queue->lanes, i + 1U, sizeof(*queue->lanes));
-	queue->lanes[i] = (struct broadcast_lane){ .scope = scope, .class = (uint8_t) class };
+	queue->lanes[i] = (struct broadcast_lane){ .scope = scope, .class = (uint8_t)class };
 	for (unsigned int n = 0; n < BROADCAST_SEND_LIMIT; n++)
 		queue->lanes[i].head_by_send_count[n] = NONE;
 	queue->n_lanes++;

@@ -30,7 +30,7 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 				    const uint8_t certificate[NODE_SIG_LEN])
 {
 	static_assert(member_Profile_size <= sizeof(((member_SignedProfile *)0)->profile.bytes),
-		       "the largest profile can be signed");
+		      "the largest profile can be signed");
 	member_SignedProfile s = member_SignedProfile_init_zero;
 	pb_ostream_t inner = pb_ostream_from_buffer(s.profile.bytes, sizeof(s.profile.bytes));
 	uint8_t bytes[PROFILE_MAX];

@@ -11,12 +11,12 @@
 #include "overlay/members/members.h"
 #include "overlay/members/stream-batch.h"
 
-#define GOSSIP_SETTLE_MS     1000	 /* time that gossip needs to remove a difference */
-#define EAGER_PERIOD_MS	     10000	 /* after a member joined */
-#define REPLY_TIMEOUT_MS     3000	 /* then the exchange is abandoned */
-#define EXCHANGE_INTERVAL_MS 300	 /* minimum time between exchanges */
-#define RANGE_ENTRIES	     8		 /* target number of entries per range */
-#define WANTED_MAX	     (64 * 1024) /* digests in a request; the next exchange requests the rest */
+#define GOSSIP_SETTLE_MS     1000  /* time that gossip needs to remove a difference */
+#define EAGER_PERIOD_MS	     10000 /* after a member joined */
+#define REPLY_TIMEOUT_MS     3000  /* then the exchange is abandoned */
+#define EXCHANGE_INTERVAL_MS 300   /* minimum time between exchanges */
+#define RANGE_ENTRIES	     8	   /* target number of entries per range */
+#define WANTED_MAX (64 * 1024)	   /* digests in a request; the next exchange requests the rest */
 
 void set_sync_init(struct set_sync *s, struct gossip *gossip, const struct set_ops *ops,
 		   const struct digest_set *digests, const void *self)

@@ -38,7 +38,7 @@
 #include "overlay/members/member-profile.h"
 #include "overlay/base/gossip-settings.h"
 
-#define RELAYS	     16 /* maximum pings at a time for other members; further requests are ignored */
+#define RELAYS 16 /* maximum pings at a time for other members; further requests are ignored */
 #define INDIRECT_MAX 8
 
 #define DEAD_PROBE_MIN_MS	 1000 /* minimum interval of pings to dead members */

@@ -14,16 +14,16 @@
 #define FIRST_NAMES (sizeof(((endpoint_Endpoint *)0)->name) / (ENDPOINT_NAME_MAX + 1))
 
 static_assert(sizeof(((endpoint_Endpoint *)0)->name) +
-			       sizeof(((endpoint_Endpoint *)0)->more_name) ==
-		       sizeof(((struct endpoint_info *)0)->names),
-	       "the message has room for all names");
+			      sizeof(((endpoint_Endpoint *)0)->more_name) ==
+		      sizeof(((struct endpoint_info *)0)->names),
+	      "the message has room for all names");
 
 /* ---- health ---------------------------------------------------------------- */
 
 #define HEALTH_BITS 2
 #define HEALTH_MASK 3u
 
-static_assert(ENDPOINT_NAMES *HEALTH_BITS <= 32, "the health of all names is a number");
+static_assert(ENDPOINT_NAMES * HEALTH_BITS <= 32, "the health of all names is a number");
 
 static size_t find_endpoint_name_index(const struct endpoint_info *info, const char *name)
 {
@@ -51,7 +51,7 @@ void endpoint_set_health(struct endpoint_info *info, const char *name, enum endp
 	if (i == info->n_names)
 		return;
 	if (health != ENDPOINT_UNHEALTHY)
-		info->never_healthy_per_name &= (uint16_t) ~(1u << i);
+		info->never_healthy_per_name &= (uint16_t)~(1u << i);
 	else if (endpoint_health(info, name) == ENDPOINT_STARTING)
 		info->never_healthy_per_name |= (uint16_t)(1u << i);
 	info->health_bits_per_name &= ~(HEALTH_MASK << i * HEALTH_BITS);

@@ -16,8 +16,8 @@ void schedule_row_table_pull(struct rows *rows, const struct scheduled_pull *new
 
 		if (!pull->active)
 			free_slot = pull;
-		else if (pull->gossip_scope == new->gossip_scope &&
-			 node_id_equal(&pull->owner, &new->owner))
+		else if (pull->gossip_scope ==
+			 new->gossip_scope &&node_id_equal(&pull->owner, &new->owner))
 			return;
 	}
 	if (free_slot)

@@ -19,7 +19,7 @@
 
 static_assert(sizeof(((row_Table *)0)->kept.bytes) == TABLE_ROWS * KEPT_LEN, "of all rows");
 static_assert(TABLE_BYTES + 8 * TABLE_ROWS + row_Table_size + 2 * TLV_HEADER < STREAM_PAYLOAD,
-	       "a table goes in one message");
+	      "a table goes in one message");
 
 /* ---- writing --------------------------------------------------------------- */
 

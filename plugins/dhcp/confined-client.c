@@ -40,7 +40,7 @@ static const struct confinement client_confinement = {
 
 /* The exchange is cancelled when the parent closes @channel. */
 [[noreturn]] static void run_child(struct dhcp_client c, const struct exchange *exchange,
-				const struct dhcp_lease *lease, int channel)
+				   const struct dhcp_lease *lease, int channel)
 {
 	struct exchange_result result = { .lease = *lease };
 	struct err e = { 0 };

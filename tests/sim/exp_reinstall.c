@@ -86,7 +86,7 @@ static void power_off(struct sim *s, uint32_t node)
 
 	sim_crash(s, node);
 	for (unsigned int i = 0; i < ADDRESSES; i++)
-		w->holders[i] &= (uint8_t) ~(1U << node);
+		w->holders[i] &= (uint8_t)~(1U << node);
 }
 
 /* Return: whether @node got an address. */

@@ -23,8 +23,8 @@
 
 typedef uint64_t us_t; /* virtual time in microseconds since the simulation began */
 
-#define MS(n)	   ((us_t)(n)*1000)
-#define SECONDS(n) ((us_t)(n)*1000 * 1000)
+#define MS(n)	   ((us_t)(n) * 1000)
+#define SECONDS(n) ((us_t)(n) * 1000 * 1000)
 
 /* The network between any two nodes, unless a rule of the experiment's says otherwise. */
 struct net {

@@ -35,7 +35,7 @@ struct own_chain {
 		bool has_comment, returns;
 		/* the chain that it jumps to, if only that chain could accept */
 		char jump_target[64];
-	} * rules;
+	} *rules;
 	size_t n_rules, capacity;
 };
 

@@ -313,7 +313,7 @@ struct qdisc_list {
 	struct qdisc {
 		int index;
 		enum qdisc_kind kind;
-	} * list;
+	} *list;
 	size_t count, capacity;
 };
 

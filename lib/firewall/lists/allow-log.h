@@ -113,10 +113,7 @@ struct allow_log {
 	int fd;
 	struct allow_log_header header; /* as of the open or allow_log_reload() */
 };
-#define ALLOW_LOG_CLOSED                                                                           \
-	{                                                                                          \
-		.fd = -1                                                                           \
-	}
+#define ALLOW_LOG_CLOSED { .fd = -1 }
 
 struct allow_log_entries {
 	struct allow_log_entry *items; /* owned */

@@ -758,7 +758,7 @@ struct nft_chain allow_rules_get_chain(const struct allow_rules *rules, enum all
 
 void allow_rules_put(struct nft_batch *b, const struct allow_rules *rules)
 {
-	static void (*const put[ALLOW_CHAINS])(struct writer * w) = {
+	static void (*const put[ALLOW_CHAINS])(struct writer *w) = {
 		[ALLOW_CHAIN_OUT] = put_out_chain,
 		[ALLOW_CHAIN_IN] = put_in_chain,
 		[ALLOW_CHAIN_REFUSE_IN] = put_refuse_chain,

@@ -133,7 +133,7 @@ struct dnat_rules {
 	struct dnat_rule {
 		unsigned int port_key; /* make_protocol_port_key() */
 		struct iptables_line line;
-	} * list;
+	} *list;
 	size_t count, capacity;
 };
 

@@ -25,9 +25,11 @@ static const struct nft_set udp_ifaces =
 
 #define DESTINATION_MAP(family, address)                                                           \
 	{                                                                                          \
-		.table = &udp_table, .name = "asked" #family,                                      \
+		.table = &udp_table,                                                               \
+		.name = "asked" #family,                                                           \
 		.comment = "client, its port, port of the server: the address that was asked",     \
-		.key = { (address), NFT_TYPE_PORT, NFT_TYPE_PORT }, .data = { (address) },         \
+		.key = { (address), NFT_TYPE_PORT, NFT_TYPE_PORT },                                \
+		.data = { (address) },                                                             \
 		.timeout_s = UDP_TIMEOUT_S,                                                        \
 	}
 static const struct nft_set request_dst4 = DESTINATION_MAP(4, NFT_TYPE_IPV4);

@@ -11,7 +11,9 @@ struct nl;
 /* A set of interface names. */
 #define IFNAME_SET(table_, comment_)                                                               \
 	{                                                                                          \
-		.table = &(table_), .name = "ways", .comment = (comment_),                         \
+		.table = &(table_),                                                                \
+		.name = "ways",                                                                    \
+		.comment = (comment_),                                                             \
 		.key = { NFT_TYPE_IFNAME },                                                        \
 	}
 

@@ -52,10 +52,8 @@ static const struct nft_rule target[] = {
 #define LINK_ADDRESS(type, len, len_with_option, mac)                                              \
 	{ "ND: another's MAC", "icmpv6 type " type " ip6 saddr != :: ip6 length != " len           \
 			       " iifname . " mac " != @pinned_nd_mac drop" },                      \
-	{                                                                                          \
-		"ND: more options", "icmpv6 type " type " ip6 length != " len                      \
-				    " ip6 length != " len_with_option " drop"                      \
-	}
+		{ "ND: more options", "icmpv6 type " type " ip6 length != " len                    \
+				      " ip6 length != " len_with_option " drop" }
 
 /* Types of ICMPv6.  Source: RFC 4861, section 4. */
 #define ROUTER_SOLICIT	  "133"

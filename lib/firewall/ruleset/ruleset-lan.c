@@ -94,9 +94,7 @@ static const struct nft_rule lan_neighbours[] = {
 
 /* heddle-ports knows a client's interface, which does not tell a container from the LAN. */
 #define OUT_BY_RELAY(match)                                                                        \
-	{                                                                                          \
-		"out of an internal network, or into it", match " " SENT_BY("lan_internal") "drop" \
-	}
+	{ "out of an internal network, or into it", match " " SENT_BY("lan_internal") "drop" }
 
 /* As in relay_select, DNS queries do not match while a container publishes port 53. */
 static const struct nft_rule lan_input[] = {

@@ -100,10 +100,8 @@ static const struct nft_rule relay_outside[] = {
 
 /* nft loads such rules for one protocol only. */
 #define TPROXY(family, proto, to)                                                                  \
-	{                                                                                          \
-		"to heddle-ports", "meta nfproto " family " meta l4proto " proto " tproxy " to     \
-				   " : " NUMBER(RULESET_RELAY_PORT) " accept"                      \
-	}
+	{ "to heddle-ports", "meta nfproto " family " meta l4proto " proto " tproxy " to           \
+			     " : " NUMBER(RULESET_RELAY_PORT) " accept" }
 
 static const struct nft_rule relayed[] = {
 	TPROXY("ipv4", "tcp", "ip to " RULESET_RELAY4),

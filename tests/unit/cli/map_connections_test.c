@@ -58,9 +58,8 @@ static void a_rejection_yields_both_addresses_and_the_server_port(void **)
 	};
 	const uint8_t options[38] = { 0x46, [9] = 6,  [12] = 10, [15] = 3,
 				      10,   [19] = 2, [25] = 80, [35] = 7 };
-	const uint8_t v6[54] = {
-		0x60, [6] = 6, [8] = 0xfd, [23] = 3, 0xfd, [39] = 2, 0, 80, [51] = 7
-	};
+	const uint8_t v6[54] = { 0x60,	   [6] = 6, [8] = 0xfd, [23] = 3, 0xfd,
+				 [39] = 2, 0,	    80,		[51] = 7 };
 	uint8_t icmp[56] = { 0x45,	[9] = 1,  [20] = 3, 13,	      [28] = 0x45, [37] = 6,
 			     [40] = 10, [43] = 2, 10,	    [47] = 3, [51] = 80,   [55] = 6 };
 	struct syn_reply is;

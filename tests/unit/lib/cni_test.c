@@ -208,10 +208,7 @@ static void call(const struct call *c)
 }
 
 /* A call with all variables set. */
-#define FULL(command)                                                                              \
-	{                                                                                          \
-		command, "CNI_CONTAINERID=id", "CNI_IFNAME=eth0", "CNI_PATH=/x", netns_env         \
-	}
+#define FULL(command) { command, "CNI_CONTAINERID=id", "CNI_IFNAME=eth0", "CNI_PATH=/x", netns_env }
 
 static void call_text(const char *command, const char *text)
 {

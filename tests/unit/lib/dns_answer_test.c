@@ -20,9 +20,9 @@
 #define OTHER		       "\5other\0"
 #define A(owner, last)	       owner "\0\1\0\1\0\1\0\0\0\4\xcb\0\x71" last
 #define CHAOS_A(owner)	       owner "\0\1\0\3\0\1\0\0\0\4\xcb\0\x71\7"
-#define AAAA(owner)	       owner "\0\x1c\0\1\0\0\0\5\0\x10\x20\1\x0d\xb8\0\0\0\0\0\0\0\0\0\0\0\1"
-#define TO_CDN(owner)	       owner "\0\5\0\1\0\1\0\0\0\6\3cdn\xc0\x10"
-#define TO_WWW(owner)	       owner "\0\5\0\1\0\1\0\0\0\2" WWW
+#define AAAA(owner)   owner "\0\x1c\0\1\0\0\0\5\0\x10\x20\1\x0d\xb8\0\0\0\0\0\0\0\0\0\0\0\1"
+#define TO_CDN(owner) owner "\0\5\0\1\0\1\0\0\0\6\3cdn\xc0\x10"
+#define TO_WWW(owner) owner "\0\5\0\1\0\1\0\0\0\2" WWW
 
 #define assert_addresses(packet, wanted)                                                           \
 	assert_string_equal(parse(packet, sizeof(packet) - 1), wanted)

@@ -356,10 +356,9 @@ static void only_recent_or_due_restarts_count(void **)
 }
 
 #define RECORDING_TEST(engine)                                                                     \
-	{                                                                                          \
-		.name = "replies_of_" #engine "_are_parsed",                                       \
-		.test_func = recorded_replies_are_parsed, .initial_state = &(engine)               \
-	}
+	{ .name = "replies_of_" #engine "_are_parsed",                                             \
+	  .test_func = recorded_replies_are_parsed,                                                \
+	  .initial_state = &(engine) }
 
 int main(void)
 {

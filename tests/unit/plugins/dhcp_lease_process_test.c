@@ -27,7 +27,7 @@
 #define DAY_S	 86400
 
 static_assert(PLUGIN_ADD_TIMEOUT_MS > DHCP_RESEND_TIMEOUT_MS + 10000,
-	       "heddle would kill the plugin before the DHCP daemon reports its error");
+	      "heddle would kill the plugin before the DHCP daemon reports its error");
 
 /* Each reading of the wall clock steps it by this many seconds. */
 static time_t step;

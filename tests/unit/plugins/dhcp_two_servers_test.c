@@ -73,7 +73,7 @@ static struct world {
 	bool is_revoked, has_address, knows_timers;
 
 	unsigned int renewals, rebindings, expiries, revocations, foreign_naks;
-} * w;
+} *w;
 
 /* The far end of the client's latest socket. */
 static int peer = -1;

@@ -18,21 +18,15 @@ add_licence() {
 	echo "$source $version"
 }
 
-# add_licences DIRECTORY PACKAGE…: writes the licences of heddle, libgcc, CNI_LIBRARIES and these packages, and their list VERSIONS
+# add_licences DIRECTORY PACKAGE…: writes the licences of heddle, CNI_LIBRARIES and these packages, and their list VERSIONS
 add_licences() {
-	local package libgcc
+	local package
 	mkdir -p "$1"
 	cp LICENSE "$1/heddle"
-	# `make release` uses Debian's compiler, but `make archive` takes any.
-	libgcc=$(dpkg-query -S "$(realpath "$($CC -print-libgcc-file-name)")" 2>/dev/null) || libgcc=
 	{
 		echo "# The programs contain code of these Debian source packages. To get one: apt-get source NAME=VERSION"
 		for package in "${CNI_LIBRARIES[@]}" "${@:2}"; do add_licence "$1" "${SYSROOT:-}" "$package"; done
-		if [[ -n $libgcc ]]; then
-			add_licence "$1" '' "${libgcc%%:*}"
-		else
-			echo "# They also contain libgcc, under the GCC Runtime Library Exception, of $($CC --version | sed -n 1p)"
-		fi
+		echo "# They also contain libgcc, under the GCC Runtime Library Exception, of $($CC --version | sed -n 1p)"
 	} >"$1/VERSIONS"
 	# Debian's copyright files refer to these texts instead of quoting them.
 	cp -rL /usr/share/common-licenses "$1/"

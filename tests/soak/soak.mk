@@ -69,7 +69,7 @@ soak-profiles: deps-test
 	$(call run_rows,profiles.txt,profile.bats,2)
 # TESTS selects other tests than the first two tiers.
 soak-coverage: deps-test deps-fuzz
-	@$(call need,acl llvm)
+	@$(call need,acl llvm-22)
 	env -u MAKEFLAGS -u HEDDLE_SOAK tests/soak/coverage/run $(TESTS)
 soak-fuzz: fuzz
 soak-faults: test-full

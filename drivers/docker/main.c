@@ -90,10 +90,12 @@ static bool read_http_request(FILE *f, char path[64], json_t **rq)
 	size_t size = 0, len = 0;
 
 	if (getline(&line, &size, f) <= 0 || sscanf(line, "POST %63s", path) != 1)
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): AUTO_FREE frees the line */
 		return false;
 	while (getline(&line, &size, f) > 0 && strcmp(line, "\r\n") != 0)
 		if (strncasecmp(line, "Content-Length:", 15) == 0)
 			len = strtoul(line + 15, NULL, 10);
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): AUTO_FREE frees the line */
 	if (len > CALL_MAX)
 		return false;
 	body = xcalloc(len + 1, 1);

@@ -291,6 +291,7 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 		if (!fds[1].revents)
 			continue;
 		if (getline(&line, &size, events) <= 0)
+			/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): AUTO_FREE frees the line */
 			return;
 		handle_docker_event(d, reports_health ? health : NULL, line, &sync, &retry);
 	}

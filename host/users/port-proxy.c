@@ -209,6 +209,7 @@ static bool is_container_attached(const struct port_proxy_target *target)
 
 		found = strncmp(name, target->ifname, len) == 0 && name[len] == ':';
 	}
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): AUTO_FREE frees the line */
 	if (f)
 		(void)fclose(f);
 

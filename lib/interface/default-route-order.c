@@ -187,6 +187,7 @@ static int find_preferred_interface(const struct route_list *routes)
 {
 	const struct route *best = NULL;
 
+	/* NOLINTNEXTLINE(clang-analyzer-core.NullPointerArithm): without a list, the count is 0 */
 	for (const struct route *route = routes->list; route < routes->list + routes->count;
 	     route++)
 		if (is_main_default_route(route) && (!best || route->priority < best->priority))

@@ -75,6 +75,7 @@ static struct async_child *alloc_child_slot(void)
 	c = mmap(NULL, sizeof(*c), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK,
 		 -1, 0);
 	xcheck_alloc(c == MAP_FAILED ? NULL : c);
+	/* NOLINTNEXTLINE(clang-analyzer-core.FixedAddressDereference): MAP_FAILED has exited */
 	c->next = slots;
 	slots = c;
 

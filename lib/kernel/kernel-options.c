@@ -82,6 +82,7 @@ static const struct kernel_option *find_used_option(enum object object, const vo
 		} attr = { .head.nla_type = 1 };
 		const char *end = stpcpy(attr.kind, options[i].kind) + 1;
 
+		/* NOLINTNEXTLINE(clang-analyzer-security.PointerSub): both point into attr */
 		attr.head.nla_len = (uint16_t)(end - (const char *)&attr);
 		if (options[i].object != object || !memmem(attrs, len, &attr, attr.head.nla_len))
 			continue;

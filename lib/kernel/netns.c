@@ -458,6 +458,7 @@ static int netns_visit_mounts(struct netns_walk *w, struct err *e)
 			r = err_keep_first(r, e, netns_visit_if_unseen(w, inode, path, &step_error),
 					   &step_error);
 	}
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): AUTO_FREE frees the line */
 	if (ferror(mounts) && r >= 0)
 		r = err_sys(e, EIO, "read /proc/thread-self/mountinfo");
 

@@ -130,7 +130,6 @@ void nft_value_append_number(struct nft_value *v, uint32_t number)
 	append_nft_value_field(v, &number, sizeof(number));
 }
 
-/* NOLINTBEGIN(clang-analyzer-valist.Uninitialized): not seen by a pointer to the list */
 struct nft_value nft_value_from_args(const enum nft_type types[NFT_FIELDS], va_list *args)
 {
 	struct nft_value v = { .len = 0 };
@@ -165,7 +164,6 @@ struct nft_pair nft_pair_from_args(const struct nft_set *set, va_list *args)
 
 	return p;
 }
-/* NOLINTEND(clang-analyzer-valist.Uninitialized) */
 
 struct nft_value nft_build_key(const struct nft_set *set, ...)
 {

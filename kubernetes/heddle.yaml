@@ -160,7 +160,6 @@ spec:
         volumeMounts:
         - {name: bin, mountPath: /host/opt/cni/bin}
         - {name: conf, mountPath: /host/etc/cni/net.d}
-        - {name: etc, mountPath: /host-etc} # to remove 2.8.0's tmpfiles.d/heddle-kubernetes.conf
         - {name: run, mountPath: /run/heddle}
       containers:
       # Packets flow while it is stopped or replaced, except to pods that start meanwhile on other nodes.
@@ -208,7 +207,6 @@ spec:
       volumes:
       - {name: bin, hostPath: {path: /opt/cni/bin, type: DirectoryOrCreate}}
       - {name: conf, hostPath: {path: /etc/cni/net.d, type: DirectoryOrCreate}}
-      - {name: etc, hostPath: {path: /etc}}
       - {name: run, hostPath: {path: /run/heddle, type: DirectoryOrCreate}}
       - {name: locks, hostPath: {path: /run/cni, type: DirectoryOrCreate}}
       - {name: data, hostPath: {path: /var/lib/heddle, type: DirectoryOrCreate}}

@@ -57,12 +57,8 @@ static int write_netd_conf(const struct settings *s, struct err *e)
 int install_plugins_and_netd_conf(const struct settings *s, struct err *e)
 {
 	AUTO_FREE char *loopback = xasprintf("%s/loopback", s->cni_bin_dir);
-	AUTO_FREE char *tmpfiles = xasprintf("%s/tmpfiles.d/heddle-kubernetes.conf", s->etc_dir);
-	int r;
+	int r = install_cni_plugin(s, "overlay", "overlay", e);
 
-	/* 2.8.0 has installed this rule, which deletes the conflist at each boot. */
-	(void)unlink(tmpfiles);
-	r = install_cni_plugin(s, "overlay", "overlay", e);
 	if (r == 0)
 		r = install_cni_plugin(s, "bridge", PODS_BRIDGE, e);
 	if (r == 0)

@@ -47,7 +47,6 @@ static const struct argp_option options[] = {
 	  "install: the host's CNI plugin directory (/host/opt/cni/bin)" },
 	{ "conf-dir", KEY(cni_conf_dir), "DIR", 0,
 	  "The runtime's CNI configuration directory (/host/etc/cni/net.d)" },
-	{ "etc-dir", KEY(etc_dir), "DIR", 0, "install: the host's /etc (/host-etc)" },
 	{ "version", 'V', NULL, 0, "Print the version" },
 	{ 0 },
 };
@@ -62,7 +61,7 @@ static error_t parse_command_line_option(int key, char *arg, struct argp_state *
 	struct arguments *a = state->input;
 	struct settings *s = &a->settings;
 
-	if (key >= KEY(node_name) && key <= KEY(etc_dir)) {
+	if (key >= KEY(node_name) && key <= KEY(cni_conf_dir)) {
 		*(const char **)((char *)s + key - KEY(node_name)) = arg;
 		return 0;
 	}
@@ -205,8 +204,7 @@ int main(int argc, char **argv)
 					     .run_dir = HEDDLE_RUN_DIR,
 					     .image_plugin_dir = "/plugins",
 					     .cni_bin_dir = "/host/opt/cni/bin",
-					     .cni_conf_dir = "/host/etc/cni/net.d",
-					     .etc_dir = "/host-etc" } };
+					     .cni_conf_dir = "/host/etc/cni/net.d" } };
 	struct err e = { 0 };
 	int r;
 

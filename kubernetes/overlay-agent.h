@@ -39,7 +39,6 @@ struct settings {
 	const char *image_plugin_dir; /* plugin directory in the image */
 	const char *cni_bin_dir;      /* the host's CNI plugin directory */
 	const char *cni_conf_dir;     /* the host's CNI conflist directory */
-	const char *etc_dir;	      /* the host's /etc */
 };
 
 /* State shared by all components; it outlives them. */

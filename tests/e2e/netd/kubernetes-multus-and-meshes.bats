@@ -3,7 +3,7 @@
 #
 # A Kubernetes node that heddle shares with Multus, CRI-O and a service mesh.  Their calls and edits are replayed.
 #
-# covers: kubernetes/{pod-network-config.*,install-plugins.c,health-server.c,policy/agent.c} plugins/chained/policy.c lib/cni/gc-running.*
+# covers: kubernetes/{pod-network-config.*,health-server.c,policy/agent.c} plugins/chained/policy.c lib/cni/gc-running.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
@@ -74,7 +74,6 @@ pods_survive_gc() {
 
 @test "a mesh's entries stay through the agent's repair, its restart, a reboot, an upgrade and a change of mode" {
 	local kept='[.plugins[1:][].type] == ["istio-cni", "tuning"] and .plugins[1].level == "info" and .disableCheck' written
-	local root=$BATS_TEST_TMPDIR/root
 	node_start overlay
 	edit_list '.plugins += [{type: "istio-cni", level: "info"}, {type: "tuning"}] | .disableCheck = true | del(.plugins[0].policy)'
 	wait_for list_has '.plugins[0].policy'
@@ -87,14 +86,8 @@ pods_survive_gc() {
 	agents_ready a
 	[[ $(on_host a stat -c '%i %y' "$LIST") == "$written" ]]
 
-	# A boot empties /run, and applies the rules of systemd-tmpfiles, to which 2.8.0 has added one.
+	# A boot empties /run.
 	agent_stop a
-	mkdir -p "$root/etc/tmpfiles.d" "$root$CONF_DIR"
-	echo "r! $LIST" >"$root/etc/tmpfiles.d/heddle-kubernetes.conf"
-	touch "$root$LIST"
-	(agent a install --etc-dir="$root/etc")
-	systemd-tmpfiles --root="$root" --remove --boot
-	[[ -e $root$LIST ]]
 	on_host a rm -r /run/heddle
 	agent_start a
 	agents_ready a

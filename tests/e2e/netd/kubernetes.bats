@@ -761,7 +761,7 @@ readyz_says() { on_host a curl -s -m 60 http://127.0.0.1:4795/readyz | grep -qF 
 	mkdir -p "$root/run"
 	install -d -o 999 -m 0755 "$root/bin" "$root/conf"
 	setpriv --bounding-set="$(bounding_set "${lines[0]}")" "$AGENT" install --node=a --address=10.99.0.1 --plugins="$PLUGINS" \
-		--bin-dir="$root/bin" --conf-dir="$root/conf" --run-dir="$root/run" --etc-dir="$root/etc"
+		--bin-dir="$root/bin" --conf-dir="$root/conf" --run-dir="$root/run"
 	[[ -x $root/bin/overlay ]]
 	# The agent writes the conflist.
 	setpriv --bounding-set="$(bounding_set "${lines[2]}")" touch "$root/conf/10-heddle.conflist"

@@ -45,7 +45,7 @@ A finding has one of these names:
 *crio-gc*, *crio-ports*, *default-route*, *dhcpcd*, *docker*, *docker-dns*, *docker-ipv6*, *docker-rules*, *docker-swarm*, *fastpath*,
 *features*, *firewalld*, *firewalld-sources*, *fixed-addresses*, *foreign-rules*, *forward-chains*, *forwarding*, *garbage*,
 *hidden-servers*, *host-access*, *host-firewall*, *host-name*, *host-names*, *kernel*, *leases*, *legacy-iptables*, *limits*, *localnet*,
-*mtu*, *names*, *netd*, *network-managers*, *next-hops*, *nftables-service*, *old-containers*, *options*, *paths*, *plugins*, *pod-network*,
+*mtu*, *names*, *netd*, *network-managers*, *next-hops*, *nftables-service*, *options*, *paths*, *plugins*, *pod-network*,
 *podman*, *podman-dns*, *policies*, *port-path*, *ports*, *quadlet*, *relay*, *resolv-conf*, *reverse-path*, *routes*, *second-names*,
 *setting-addresses*, *settings*, *several-networks*, *storage*, *subnets*, *tables*, *transit*, *tunnels*, *units*,
 *unmasqueraded-overlays*, *users*, *versions*, *ways*, *wildcard-aliases*.

@@ -84,11 +84,6 @@ deletes the entry of a connection that only such a rule allows.
 
 Turning on *ip-masq* also applies to running flows that have had no reply, such as syslog over UDP. Other edits apply to new connections only.
 
-# OLD CONTAINERS
-
-A container that a release before 2.6.0 started cannot follow its network's file. *heddle doctor* names it. Restart it, and then run *repair*.
-Until then, of a changed file that container gets only stricter firewall settings. No container of the network gets looser ones.
-
 # THE INSIDE OF A CONTAINER
 
 The routes, addresses, link state and sysctls in a running container belong to its owner. A VPN client may delete the default route as a kill

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* versions - find heddle's daemons on this host that still run an older build, and containers that are too old */
+/* versions - find heddle's daemons on this host that still run an older build */
 #include "cli/doctor/doctor.h"
 
 #include <fcntl.h>
@@ -10,7 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "host/attachments/too-old.h"
 #include "lib/base/build-id.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
@@ -153,21 +152,6 @@ int doctor_check_versions(struct doctor *d, struct err *)
 
 		if (daemon)
 			check_daemon(d, pid, daemon);
-	}
-
-	return 0;
-}
-
-int doctor_check_old_containers(struct doctor *d, struct err *)
-{
-	for (const struct network *net = d->store.networks;
-	     net < d->store.networks + d->store.n_networks; net++) {
-		AUTO(cache_clear) struct cache too_old = { 0 };
-
-		too_old_list(d->host_conf, net, &too_old);
-		for (size_t i = 0; i < too_old.count; i++)
-			doctor_report(d, CAUSE_CONTAINER_TOO_OLD,
-				      container_name(&too_old.entries[i]), net->name);
 	}
 
 	return 0;

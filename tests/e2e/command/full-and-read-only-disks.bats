@@ -41,7 +41,7 @@ drop_add_records() { on_host a find /run/cni/heddle.attached -type f -delete; }
 # storage_finding: sets $out to doctor's only finding about storage
 storage_finding() {
 	capture heddle a doctor --json
-	assert_json 'all(.check != "old-containers") and (map(select(.check == "storage")) | length == 1)'
+	assert_json 'map(select(.check == "storage")) | length == 1'
 	out=$(jq -r '.[] | select(.check == "storage") | "\(.severity): \(.finding)"' <<<"$out")
 }
 

@@ -194,7 +194,7 @@ is_left_alone() {
 	reaches b 10.56.0.1
 }
 
-@test "the lease of a container that is too old is restored from its record" {
+@test "a lease is restored from the stored sample of a record" {
 	local record
 	network_write lan 10.55.0.0/24
 	engine_add lan web a

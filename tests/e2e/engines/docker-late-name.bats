@@ -122,6 +122,6 @@ kill_waiter() { waiters | xargs kill -KILL && wait_for has_no_waiter; }
 	wait_for has_names
 	on_host a nft flush ruleset
 	[[ $(heddle a repair) == 'repaired site '* ]]
-	on_host a sh -c 'cat /run/cni/heddle.attached/*' | jq_true '.inode > 0 and .follows'
+	on_host a sh -c 'cat /run/cni/heddle.attached/*' | jq_true '.inode > 0 and .adminChain'
 	[[ $(heddle a doctor) != *'that they started with'* ]]
 }

@@ -114,7 +114,6 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 		! grep -qaxz -- --watch "/proc/$pid/cmdline" 2>/dev/null || kill_and_wait "$pid"
 	done
 	on_host a nft flush ruleset
-	[[ -z $(findings old-containers) ]] || fail "this host was never upgraded"
 	not run_on a blog shop --stop-signal KILL -p 8081:80
 	says outside :8081 "Docker's rules were flushed"
 }

@@ -124,7 +124,6 @@ static int add_other_hosts(const struct host_conf *host_conf, const json_t *serv
 		json_t *command = NULL;
 
 		if (is_for_all_hosts && json_is_true(json_object_get(host, "alive")) &&
-		    !json_is_true(json_object_get(host, "old")) &&
 		    service_hosts_build_command(host_conf, host, words, &command, NULL) == 0)
 			(void)json_object_set_new(readers->command_by_host, json_text(host, "name"),
 						  command);
@@ -135,9 +134,8 @@ static int add_other_hosts(const struct host_conf *host_conf, const json_t *serv
 		return COMMAND_OK;
 	names = service_hosts_join_names(left_out);
 	notice_advise(xasprintf("the tasks on %s are left out", names), "; ", "%s",
-		      is_for_all_hosts
-			      ? "--all-hosts reaches only live hosts with heddle 3.0.0 or later"
-			      : "to include them, add --all-hosts");
+		      is_for_all_hosts ? "--all-hosts reaches only live hosts"
+				       : "to include them, add --all-hosts");
 
 	return is_for_all_hosts ? COMMAND_FAILED : COMMAND_OK;
 }

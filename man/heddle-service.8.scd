@@ -273,10 +273,10 @@ With *--all-hosts*, *service update*, *rm* and *logs* also run heddle on the ser
 host keys. It connects to each node's name, with all forwarding off, and uses *sudo -n* unless it logs in as root.
 
 *update* takes *--image* or *--force*, and each host uses its own saved command. That runs in the login's environment, so *--env* _KEY_ without a
-value does not get yours. Containers that heddle has not started stay as they are. Nothing changes until every live host has answered and has the image,
-and none may run 2.8.0. The hosts are then updated one at a time, this one first, and the first failure stops the rest. If you interrupt the command,
+value does not get yours. Containers that heddle has not started stay as they are. Nothing changes until every live host has answered and has the image.
+The hosts are then updated one at a time, this one first, and the first failure stops the rest. If you interrupt the command,
 the current remote host finishes its update. A dead host is left out and named, and the exit status is 1.
-Each host's *heddle-repair.service* reports its saved commands. A host that was upgraded from 2.8.0 counts as having none until that unit has run.
+Each host's *heddle-repair.service* reports its saved commands.
 
 *rm* always removes the service. It names the hosts on which tasks that heddle has started remain, and with *--all-hosts* then exits with 1.
 

@@ -99,8 +99,6 @@ json_t *service_hosts_select(const json_t *service, unsigned int filter)
 			met |= HOSTS_WITH_COMMAND;
 		if (json_integer_value(json_object_get(host, "tasks")) > 0)
 			met |= HOSTS_WITH_TASKS;
-		if (has_flag(host, "old"))
-			met |= HOSTS_WITH_COMMAND | HOSTS_OF_OLD_RELEASE;
 		if (!has_flag(host, "self") && (met & filter) == filter)
 			(void)json_array_append(ret, host);
 	}

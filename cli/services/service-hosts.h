@@ -35,10 +35,8 @@ int service_hosts_check_identity(const struct host_conf *host_conf,
 enum host_filter {
 	HOSTS_ALIVE = 1,
 	HOSTS_DEAD = 2,
-	HOSTS_WITH_COMMAND =
-		4, /* a saved one; a host of 2.8.0 does not tell, and counts if it has tasks */
-	HOSTS_OF_OLD_RELEASE = 8,
-	HOSTS_WITH_TASKS = 16,
+	HOSTS_WITH_COMMAND = 4, /* a saved one */
+	HOSTS_WITH_TASKS = 8,
 };
 
 /* Return: a new array of the hosts of @service, except this one, that meet all bits of @filter. */

@@ -17,7 +17,6 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/network/feature-bits.h"
 #include "netd/services/private.h"
 #include "overlay/members/member-profile.h"
 
@@ -73,14 +72,13 @@ static bool parse_row(const struct row *row, struct command_value *ret)
 	return true;
 }
 
-/* Find a node's command for any service with the name of @s.  A downgrade leaves stale rows. */
+/* Find a node's command for any service with the name of @s. */
 static bool find_command(const struct service *s, const struct node_id *node,
 			 struct command_value *ret)
 {
-	const struct member *m = cluster_find_member(s->svcs->cluster, node);
 	const struct command_key key = make_key(s->name);
 
-	return m && (m->profile->features & FEATURE_SAVED_COMMANDS) &&
+	return cluster_find_member(s->svcs->cluster, node) &&
 	       parse_row(rows_find(cluster_gossip_rows(s->svcs->cluster), &cluster_wide, node,
 				   ROW_SERVICE, (const uint8_t *)&key, sizeof(key)),
 			 ret);

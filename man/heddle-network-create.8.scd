@@ -152,7 +152,7 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	the containers on other nodes, published or not.
 
 *block-unpublished-tcp* (overlay; boolean, default false)
-	Close the unpublished TCP ports also on nodes whose *netd.conf*(5) lists the network as _unguarded_, and on nodes with 2.8.0.
+	Close the unpublished TCP ports also on nodes whose *netd.conf*(5) lists the network as _unguarded_.
 
 *block-routed-except* (bridge; *none*, or up to 256 subnets with commas between them; default not set)
 	Drop new connections from outside the network to floating addresses and to the subnets that this host routes through its containers,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* member_features_test - which members are too old, and what 2.8.0 needs to find in a profile */
+/* member_features_test - which members are too old, and what 3.0.0 needs to find in a profile */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -23,12 +23,11 @@ static bool is_too_old(const char *version, enum member_state state)
 static void a_member_before_the_oldest_release_is_too_old_until_it_has_left(void **)
 {
 	assert_true(is_too_old("", MEMBER_ALIVE));
-	assert_true(is_too_old("2.7.0+900.g1234567", MEMBER_ALIVE));
-	assert_true(is_too_old("2.7.0", MEMBER_DEAD));
-	assert_false(is_too_old("2.7.0", MEMBER_LEFT));
-	assert_false(is_too_old("2.8.0", MEMBER_ALIVE));
-	assert_false(is_too_old("2.8.0+5.g1234567", MEMBER_ALIVE));
+	assert_true(is_too_old("2.8.0+900.g1234567", MEMBER_ALIVE));
+	assert_true(is_too_old("2.8.0", MEMBER_DEAD));
+	assert_false(is_too_old("2.8.0", MEMBER_LEFT));
 	assert_false(is_too_old("3.0.0", MEMBER_ALIVE));
+	assert_false(is_too_old("3.0.0+5.g1234567", MEMBER_ALIVE));
 	assert_false(is_too_old(heddle_version, MEMBER_ALIVE));
 }
 
@@ -41,7 +40,7 @@ static void all_that_the_oldest_release_tests_is_announced(void **)
 	member_SignedProfile s = member_SignedProfile_init_zero;
 	member_Profile m = member_Profile_init_zero;
 
-	assert_int_equal(cluster_local_features() & 0xff, 0xff);
+	assert_int_equal(cluster_local_features() & 0x300, 0x300);
 	assert_true(pb_decode(&outer, member_SignedProfile_fields, &s));
 	inner = pb_istream_from_buffer(s.profile.bytes, s.profile.size);
 	assert_true(pb_decode(&inner, member_Profile_fields, &m) && m.brief);

@@ -111,10 +111,6 @@ void gossip_send_no_piggyback(struct gossip *gossip, const struct peer *to,
 			      const struct tlv_writer *w);
 void gossip_send_stream(struct gossip *gossip, const struct peer *to, const struct tlv_writer *w);
 
-/* Compare the whole digests that 2.8.0 sends in a ping or ack to a node that it does not know yet. */
-void gossip_compare_digests(struct gossip *gossip, const struct origin *o, const uint8_t *digests,
-			    size_t len, ms_t now);
-
 /*
  * Write the modules' state digests for a ping or ack, and compare those of a peer.  Each has 4 bytes,
  * salted with the random @salt, so that a collision in one ping does not recur in the next.

@@ -42,7 +42,6 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 		.protocol = PROTOCOL_VERSION,
 		.drained = fields->is_drained,
 		.admitter = fields->is_admitter,
-		.brief = true,
 		.features = fields->features,
 		.signed_kind = SIGNED_PROFILE,
 		.ip.size = (pb_size_t)ip_size(fields->addr.ip.family),

@@ -7,30 +7,7 @@
 #include "overlay/members/gossip-core.h"
 #include "overlay/members/gossip-private.h"
 
-#define ROOT_LEN	 8 /* bytes of a module's root in a ping or ack */
 #define SHORT_DIGEST_LEN 4 /* bytes of a short digest */
-
-/* For each module with a root: its length, which is 8, and the root. */
-void gossip_compare_digests(struct gossip *gossip, const struct origin *o, const uint8_t *digests,
-			    size_t len, ms_t now)
-{
-	size_t at = 0;
-
-	for (unsigned int i = 0; i < gossip->n_modules && at < len; i++) {
-		const struct attached_module *module = &gossip->modules[i];
-		size_t n = digests[at];
-
-		if (!module->ops->digest)
-			continue;
-		if (n == ROOT_LEN && at + 1 + n <= len)
-			module->ops->on_peer_digest(module->self, o,
-						    get_le64(digests + at + 1) ==
-							    module->ops->digest(module->self,
-										&o->sender.id),
-						    now);
-		at += 1 + n;
-	}
-}
 
 static uint32_t module_short_digest(const struct attached_module *module,
 				    const struct node_id *peer, uint32_t salt)

@@ -329,7 +329,6 @@ static void compare_piggybacked_digests(struct prober *p, const struct origin *o
 					const member_Ping *m, ms_t now)
 {
 	push_pull_on_peer_root(p->push_pull, o, m->root, now);
-	gossip_compare_digests(p->gossip, o, m->greeting.bytes, m->greeting.size, now);
 	gossip_compare_short_digests(p->gossip, o, m->nonce, m->roots.bytes, m->roots.size, now);
 }
 

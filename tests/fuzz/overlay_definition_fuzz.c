@@ -349,7 +349,7 @@ static void step(struct node *n, uint8_t what, const uint8_t *data, size_t len, 
 	else if (kind == STEP_ORDER)
 		add_keyring_version(n, data, len, now);
 	else if (kind == STEP_GREETED)
-		gossip_compare_digests(n->gossip, &o, data, len, now);
+		gossip_compare_short_digests(n->gossip, &o, 0, data, len, now);
 	else
 		remove_one(n, len ? data[0] : 0, now);
 	fill_datagram(n);

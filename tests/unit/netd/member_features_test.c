@@ -5,12 +5,11 @@
 #include <stddef.h>
 
 #include <cmocka.h>
-#include <pb_decode.h>
 
-#include "tests/unit/overlay_one_node.h"
-
+#include "lib/base/version.h"
 #include "netd/cluster/member-features.h"
-#include "overlay/members/member.pb.h"
+#include "overlay/members/member-profile.h"
+#include "overlay/members/members.h"
 
 static bool is_too_old(const char *version, enum member_state state)
 {
@@ -33,19 +32,7 @@ static void a_member_before_the_oldest_release_is_too_old_until_it_has_left(void
 
 static void all_that_the_oldest_release_tests_is_announced(void **)
 {
-	const struct person p = person_of(1);
-	struct world *w = world_new(NULL);
-	struct profile *made = profile_of(w, &p, "a-member", 1, 1);
-	pb_istream_t outer = pb_istream_from_buffer(made->bytes, made->len), inner;
-	member_SignedProfile s = member_SignedProfile_init_zero;
-	member_Profile m = member_Profile_init_zero;
-
 	assert_int_equal(cluster_local_features() & 0x300, 0x300);
-	assert_true(pb_decode(&outer, member_SignedProfile_fields, &s));
-	inner = pb_istream_from_buffer(s.profile.bytes, s.profile.size);
-	assert_true(pb_decode(&inner, member_Profile_fields, &m) && m.brief);
-	member_profile_free(made);
-	world_free(w);
 }
 
 int main(void)

@@ -399,31 +399,6 @@ static member_Ping answer_to(struct world *w, const struct person *from, const m
 	return m;
 }
 
-static void whole_roots_in_a_ping_are_compared(void **state)
-{
-	struct table t = { .root = 0x0807060504030201U };
-	struct person p = person_of(1);
-	struct world *w = world_new(NULL);
-	member_Ping ping = { .nonce = 5, .greeting = { 9, { 8, 1, 2, 3, 4, 5, 6, 7, 8 } } };
-	member_Ping ack;
-
-	(void)state;
-	assert_int_equal(gossip_attach_module(w->gossip, &table_ops, &t, NULL), 0);
-	world_join(w, &p);
-	ack = answer_to(w, &p, &ping);
-	assert_true(ack.greeting.size == 0 && ack.roots.size == 4);
-	assert_true(t.equal == 1 && t.different == 0);
-
-	ping.greeting.bytes[8]++;
-	(void)answer_to(w, &p, &ping);
-	assert_true(t.equal == 1 && t.different == 1);
-
-	ping.greeting.size = 0;
-	(void)answer_to(w, &p, &ping);
-	assert_true(t.equal == 1 && t.different == 1);
-	world_free(w);
-}
-
 static void four_bytes_of_a_root_depend_on_the_number_of_the_ping(void **state)
 {
 	struct table t = { .root = 0x0807060504030201U };
@@ -435,7 +410,7 @@ static void four_bytes_of_a_root_depend_on_the_number_of_the_ping(void **state)
 	assert_int_equal(gossip_attach_module(w->gossip, &table_ops, &t, NULL), 0);
 	world_join(w, &p);
 	ack = answer_to(w, &p, &ping);
-	assert_true(ack.greeting.size == 0 && ack.roots.size == 4);
+	assert_true(ack.roots.size == 4);
 	assert_true(t.equal == 0 && t.different == 0);
 
 	/* An equal table produces the same bytes. */
@@ -489,7 +464,6 @@ int main(void)
 		cmocka_unit_test(when_a_dead_member_returns_another_one_is_pinged_soon),
 		cmocka_unit_test(another_members_suspect_is_probed_next),
 		cmocka_unit_test(a_process_that_was_stopped_declares_no_member_dead),
-		cmocka_unit_test(whole_roots_in_a_ping_are_compared),
 		cmocka_unit_test(four_bytes_of_a_root_depend_on_the_number_of_the_ping),
 		cmocka_unit_test(every_member_is_probed_within_two_rounds),
 	};

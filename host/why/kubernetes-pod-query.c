@@ -20,7 +20,6 @@ int why_query_pod_agent(struct why *w, struct err *e)
 {
 	AUTO(netd_closep) struct netd *agent = NULL;
 	AUTO_JSON json_t *params = NULL, *answer = NULL;
-	const char *fix;
 	int r = why_parse_target(w, e);
 
 	if (r < 0)
@@ -41,9 +40,7 @@ int why_query_pod_agent(struct why *w, struct err *e)
 		return r;
 	if (!*json_text(answer, "cause"))
 		return err_msg(e, EPROTO, "the response of heddle's agent contains no cause");
-	/* The agent of 2.8.0 sends the fix as "cure". */
-	fix = json_text(answer, json_object_get(answer, "fix") ? "fix" : "cure");
-	(void)why_blame(w, CAUSE_OF_AGENT, fix, json_text(answer, "cause"));
+	(void)why_blame(w, CAUSE_OF_AGENT, json_text(answer, "fix"), json_text(answer, "cause"));
 	w->fix_traits.interruption = interruption_from_json(answer);
 	if (json_is_false(json_object_get(answer, "refused")))
 		w->outcome = WHY_UNKNOWN;

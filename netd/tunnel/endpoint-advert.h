@@ -15,7 +15,7 @@
  * followed by two bytes of flags:
  *
  *      1  1: accepts unsolicited packets and relays; 2: only accepts them
- *      1  always 1, or a node of 2.8.0 sends only plain probes (path-probe.h)
+ *      1  always 1, and ignored
  *
  * Trailing bytes are ignored and missing flags are 0, so later releases can extend it.
  *

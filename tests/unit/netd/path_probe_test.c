@@ -58,7 +58,6 @@ static void an_advertisement_round_trips(void **state)
 	assert_int_equal(advert_parse(text, len - 3, &got), -EBADMSG);
 	c.is_relay = true;
 	assert_int_equal(advert_serialize(&c, text), len);
-	assert_int_equal(text[len - 1], 1); /* 2.8.0 tests it */
 	assert_int_equal(advert_parse(text, len, &got), 0);
 	assert_true(got.is_relay);
 	/* A stored advert may lack the flags. */

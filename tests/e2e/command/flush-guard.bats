@@ -8,7 +8,6 @@
 
 load ../../lib/cluster
 load ../../lib/allow
-load ../../lib/release
 
 setup() {
 	hosts_setup
@@ -210,13 +209,4 @@ plug_guest() {
 	container_misses a other 10.61.0.1
 	PLUGINS=$complete heddle a repair
 	container_reaches a other 192.0.2.1
-}
-
-# bats test_tags=slow
-@test "the manual's steps for a downgrade leave neither the filter nor its mark" {
-	need_release 2.8.0 plugins heddle
-	HEDDLE=$OLD_BUILD/heddle PLUGINS=$OLD_BUILD/plugins heddle a repair
-	on_host a nft flush chain bridge heddle reopened_input
-	[[ $(on_host a tc filter show dev "$WEB_BRIDGE" ingress) == '' ]]
-	arrives_unmarked neighbour
 }

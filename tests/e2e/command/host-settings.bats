@@ -250,8 +250,8 @@ create_package_files() {
 	capture in_ns host unshare --mount --pid --fork --mount-proc env PATH="$dir/bin:$PATH" DPKG_ROOT="$dir/image" sh -ec '
 		cd "$0"
 		for dir in /etc /var/lib /run; do mount --no-canonicalize --bind "host$dir" $dir; done
-		for script in *.preinst; do sh "$script" upgrade 2.8.0; done
-		for script in *.postinst; do sh "$script" configure 2.8.0; done
+		for script in *.preinst; do sh "$script" upgrade 3.0.0; done
+		for script in *.postinst; do sh "$script" configure 3.0.0; done
 		for script in *.prerm *.postrm; do sh "$script" remove; done
 		for script in *.postrm; do sh "$script" purge; done' "$dir"
 	assert_ok

@@ -175,7 +175,7 @@ wait_for_watcher() {
 	wait_for hosts_agree 800{1,2,3} 801{1,2,3}
 
 	echo "upgrade"
-	maintainer_script postinst configure 2.8.0
+	maintainer_script postinst configure 3.0.0
 	wait_for hosts_agree 800{1,2,3} 801{1,2,3}
 	[[ $(our_elements a | grep -vc ' own ') == 0 ]]
 	run ! grep theirs "$BATS_TEST_TMPDIR/repair-a"

@@ -108,14 +108,11 @@ The key _unpublished_ controls new connections to ports that are not published. 
 
 *egress* (list)
 	ACL of the destinations that the containers may connect to. See ACLS.
+	If the list has only *dev=* and *dns* rules and is enforced, queries to the network's _dnsServers_ leave by the listed interfaces, or fail.
 
 *allowMode* ("enforce" or "audit", default "enforce")
 	With "audit", allow-lists only record what they would refuse. ACLS says which rules make an allow-list.
 	The program heddle-log keeps the record in both modes.
-
-*bindDNS* (boolean, default false)
-	Only release 2.8.0 needs this key. With or without it, queries to the network's _dnsServers_ leave by the listed interfaces, or fail, if *egress*
-	has only *dev=* and *dns* rules and is enforced.
 
 *spoofchk* (boolean, default false)
 	Enable anti-spoofing on the container's bridge port. The port then drops:

@@ -55,7 +55,7 @@ the restrictions that only the object *heddle* states. *heddle network update* (
 |  created by heddle
 :  all of the interface plugin, *firewall*, *portmap*, *bandwidth* and *dnsname*, except those below
 |  any other conflist
-:  the firewall's *internal*, *ingressPolicy*, *unpublished*, *iccExcept* and *fastpath*, and its lists: *egress*, *ingress*, *allowMode* and *bindDNS*
+:  the firewall's *internal*, *ingressPolicy*, *unpublished*, *iccExcept* and *fastpath*, and its lists: *egress*, *ingress* and *allowMode*
 
 In a conflist that heddle did not create, *--watch* and *--automatic* only tighten the lists: they apply a new list, and an edit that
 does nothing but remove entries or add _except=_ entries. Any other edit of a list waits for *heddle repair*. A new container's start also

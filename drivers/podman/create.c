@@ -102,7 +102,7 @@ static int create_network_reference(const struct host_conf *host_conf, json_t *d
 	}
 	net = *found;
 	/* Only networks that Podman defines have these keys. */
-	net.has_dns = net.has_preexisting_bridge = net.binds_dns_to_egress_ifaces = false;
+	net.has_dns = net.has_preexisting_bridge = false;
 
 	netavark_update_network_json(&net, doc);
 

@@ -227,8 +227,6 @@ int netavark_parse_settings(json_t *doc, struct network *ret, struct err *e)
 		return jn_error(&root, e, "a network needs a name");
 	net.driver =
 		xstrdup(netavark_uses_heddle_driver(doc) ? "bridge" : json_text(doc, "driver"));
-	net.binds_dns_to_egress_ifaces =
-		*json_text(json_object_get(doc, "ipam_options"), "dns_bound") != '\0';
 	copy_podman_network_id(doc, &net);
 	*ret = net;
 	net = (struct network){ 0 };
@@ -427,9 +425,7 @@ void netavark_update_network_json(const struct network *net, json_t *doc)
 	json_object_set_new(doc, "internal", json_boolean(net->internal));
 	if (net->bridge_or_parent)
 		json_object_set_new(doc, "network_interface", json_string(net->bridge_or_parent));
-	json_object_set_new(doc, "ipam_options",
-			    json_pack("{s:s, s:s*}", "driver", "none", "dns_bound",
-				      net->binds_dns_to_egress_ifaces ? "true" : NULL));
+	json_object_set_new(doc, "ipam_options", json_pack("{s:s}", "driver", "none"));
 	set_option_if_true(doc, "dns", net->has_dns);
 	set_option_if_true(doc, "adopted", net->has_preexisting_bridge);
 	set_option_if_true(doc, "routes_published", net->routed_closes_unpublished);

@@ -17,8 +17,7 @@
  *	dns=BOOL		names of containers; the driver sets it, as Podman's own
  *				"dns_enabled" is false for networks without an IPAM driver
  *	adopted=BOOL		the bridge existed before the network
- *
- * struct network's binds_dns_to_egress_ifaces is in "ipam_options".
+ *	routes_published=BOOL	struct network's routed_closes_unpublished
  *
  * Source: containers/common, libnetwork/types; podman-network-create(1).
  */

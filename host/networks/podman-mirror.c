@@ -132,7 +132,7 @@ static json_t *format_podman_mirror_json(const struct network *net, const char *
 			NETAVARK_DRIVER, "created", net->created_rfc3339, "dns_enabled", false,
 			"options", options, "labels", network_pairs_to_json(&net->labels));
 	/* These options don't apply to mirrors. */
-	mirror.has_dns = mirror.has_preexisting_bridge = mirror.binds_dns_to_egress_ifaces = false;
+	mirror.has_dns = mirror.has_preexisting_bridge = false;
 	if (doc)
 		netavark_update_network_json(&mirror, doc);
 

@@ -16,6 +16,8 @@
 	" args auxAddresses capabilities labels nerdctlLabels options prevResult runtimeConfig "   \
 	"sysctl "
 #define RULE_KEYS " cidr from port protocol to "
+/* Stored configs have these keys.  They have no effect, so they must not make two configs differ. */
+#define OBSOLETE_KEYS " bindDNS dnsBound "
 #define OWN_TYPES                                                                                  \
 	" bandwidth bridge dhcp dnsname dummy firewall host host-device host-local ipvlan "        \
 	"loopback "                                                                                \
@@ -29,7 +31,7 @@
 static const char keys[][26] = {
 	"address", "addresses", "addSourceHints", "adopted", "advmss", "afterServices", "alias",
 	"allmulti", "args", "attachable", "auxAddresses", "backend", "bandwidth", "bcqueuelen",
-	"bridge", "capabilities", "cidr", "cniVersion", "cniVersions", "conditionsV4",
+	"bindDNS", "bridge", "capabilities", "cidr", "cniVersion", "cniVersions", "conditionsV4",
 	"conditionsV6", "configFrom", "configOnly", "created", "creator", "creatorID",
 	"daemonSocketPath", "dataDir", "device", "disableCheck", "disableContainerInterface",
 	"disableGC", "dns", "dnsBound", "dnsname", "dnsServers", "domain", "domainName", "driver",
@@ -98,10 +100,13 @@ static void normalize_object(json_t *object, bool is_foreign)
 	}
 	json_object_foreach_safe(object, next, key, value) {
 		canonical = find_key(key, is_foreign);
+		if (!canonical)
+			continue;
 		/* A rule without one of its keys is wider, so its parser has to see the null. */
-		if (canonical && json_is_null(value) && !word_in_list(RULE_KEYS, canonical))
+		if ((json_is_null(value) && !word_in_list(RULE_KEYS, canonical)) ||
+		    word_in_list(OBSOLETE_KEYS, canonical))
 			(void)json_object_del(object, key);
-		else if (canonical && !word_in_list(OPAQUE_KEYS, canonical))
+		else if (!word_in_list(OPAQUE_KEYS, canonical))
 			config_keys_normalize(value);
 	}
 }

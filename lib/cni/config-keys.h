@@ -15,9 +15,10 @@
  * @doc: changed in place; may be NULL
  *
  * Of several spellings in one object, the usual one counts, or else the first.  The others are
- * removed, and so is a key whose value is null, except in a firewall's rules.  Unknown keys stay,
- * and so do those of other projects' plugins, unless CNI defines them.  The contents of labels,
- * options, auxAddresses, sysctl, capabilities, args, runtimeConfig and prevResult are left alone.
+ * removed.  So are the obsolete keys bindDNS and dnsBound, and a key whose value is null, except in
+ * a firewall's rules.  Unknown keys stay, and so do those of other projects' plugins, unless CNI
+ * defines them.  The contents of labels, options, auxAddresses, sysctl, capabilities, args,
+ * runtimeConfig and prevResult are left alone.
  */
 void config_keys_normalize(json_t *doc);
 

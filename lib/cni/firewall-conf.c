@@ -37,7 +37,6 @@ struct firewall_conf firewall_conf_parse(const json_t *firewall)
 		.has_firewall_config = firewall != NULL,
 		.block_routed_except = json_object_get(firewall, "blockRoutedExcept"),
 		.is_audit = has_word(firewall, "allowMode", "audit"),
-		.binds_dns_to_egress_ifaces = json_is_true(json_object_get(firewall, "bindDNS")),
 		.is_internal = json_is_true(internal),
 		.is_explicitly_not_internal = json_is_false(internal),
 		.strict_isolation = json_is_true(json_object_get(firewall, "strict")),

@@ -46,8 +46,6 @@ struct firewall_conf {
 	const json_t *block_routed_except; /* "blockRoutedExcept", borrowed; NULL without the key */
 	bool has_allow_list;		   /* in either direction */
 	bool is_audit;			   /* "allowMode", even without a list */
-	/* "bindDNS", which 2.8.0 needs to bind the queries of a list of devices */
-	bool binds_dns_to_egress_ifaces;
 	bool is_internal;
 	bool is_explicitly_not_internal; /* "internal" is false, not just absent */
 	enum firewall_isolation isolation;

@@ -139,7 +139,6 @@ int network_metadata_parse(const struct jnode *metadata, struct network *net, st
 		{ "routesPublished", JN_BOOL, offsetof(struct network, routed_closes_unpublished) },
 		{ "fromTop", JN_BOOL, offsetof(struct network, allocates_from_top) },
 		{ "relayLenient", JN_BOOL, offsetof(struct network, port_relay_lenient_default) },
-		{ "dnsBound", JN_BOOL, offsetof(struct network, binds_dns_to_egress_ifaces) },
 		{ "subnets", JN_CALL, .parse = parse_subnets_json },
 		{ "options", JN_CALL, offsetof(struct network, options),
 		  .parse = network_pairs_from_json },
@@ -206,7 +205,7 @@ static json_t *subnets_to_json(const struct network *net)
 json_t *network_metadata_to_json(const struct network *net)
 {
 	return json_pack("{s:i, s:s, s:s, s:b, s:b, s:b, s:b, s:b, s:b, s:o, s:o, s:o, s:s*, s:s*, "
-			 "s:o*, s:o*, s:o*, s:o*, s:o*}",
+			 "s:o*, s:o*, s:o*, s:o*}",
 			 "version", VERSION, "driver", net->driver, "scope",
 			 network_scope_str(net->scope), "ipv4", net->ipv4, "ipv6", net->ipv6,
 			 "internal", net->internal, "attachable", net->attachable, "configOnly",
@@ -217,6 +216,5 @@ json_t *network_metadata_to_json(const struct network *net)
 			 net->has_dns ? json_true() : NULL, "routesPublished",
 			 net->routed_closes_unpublished ? json_true() : NULL, "fromTop",
 			 net->allocates_from_top ? json_true() : NULL, "relayLenient",
-			 net->port_relay_lenient_default ? json_true() : NULL, "dnsBound",
-			 net->binds_dns_to_egress_ifaces ? json_true() : NULL);
+			 net->port_relay_lenient_default ? json_true() : NULL);
 }

@@ -166,8 +166,8 @@ static void set_rate_limit(json_t *bandwidth, const char *rate_key, const char *
  * Without limits of its own, a network applies those that the engine requests, as Kubernetes does
  * for annotated pods.
  */
-static void add_builtin_chained_plugins(json_t *plugin, const struct network *net,
-					const struct driver_options *o, json_t *firewall)
+static void add_builtin_chained_plugins(json_t *plugin, const struct driver_options *o,
+					json_t *firewall)
 {
 	json_t *capabilities = json_object_get(plugin, "capabilities"), *portmap = json_object();
 	json_t *bandwidth = json_object();
@@ -182,7 +182,7 @@ static void add_builtin_chained_plugins(json_t *plugin, const struct network *ne
 	ip_json_set(portmap, "hostIP", &o->default_host_ip);
 	if (o->port_relay)
 		json_object_set_new(portmap, "relay", json_string(o->port_relay));
-	allow_options_to_conf(net, o, firewall);
+	allow_options_to_conf(o, firewall);
 	json_object_set_new(plugin, "firewall", firewall);
 	json_object_set_new(plugin, "portmap", portmap);
 	json_object_set_new(plugin, "bandwidth", bandwidth);
@@ -258,7 +258,7 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 	/* The other policies already block unpublished ports. */
 	if (!o->unpublished_reachable && strcmp(policy, "open") == 0)
 		unpublished = "closed";
-	add_builtin_chained_plugins(plugin, net, o,
+	add_builtin_chained_plugins(plugin, o,
 				    json_pack("{s:s, s:o*, s:o*, s:o*, s:s*, s:o*}",
 					      "ingressPolicy", policy, "hairpin",
 					      o->icc || net->internal ? NULL : json_true(),
@@ -337,7 +337,7 @@ static json_t *format_overlay_plugin(const struct network *net, const struct dri
 				     o->isolate_from_other_networks ? "same-bridge" : "open",
 				     "internal", net->internal ? json_true() : NULL);
 
-	add_builtin_chained_plugins(plugin, net, o, firewall);
+	add_builtin_chained_plugins(plugin, o, firewall);
 	if (net->bridge_or_parent)
 		json_object_set_new(plugin, "bridge", json_string(net->bridge_or_parent));
 	if (!net->ipv6 && !o->keeps_link_local)

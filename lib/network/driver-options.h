@@ -156,14 +156,7 @@ int driver_options_apply_families(struct network *net, bool ipv4_given, bool ipv
  */
 int driver_options_normalize(struct network *net, struct err *e);
 
-/**
- * driver_options_derive_flags() - set routed_closes_unpublished and binds_dns_to_egress_ifaces from
- * options
- * @old: the network before an update; NULL for a new one
- *
- * A network of an earlier release lacks these flags, and keeps its behaviour.  So an update sets a
- * flag only together with its cause: a first routed family, or another egress list.
- */
+/* Set @net->routed_closes_unpublished.  @old: the network before an update; NULL for a new one. */
 void driver_options_derive_flags(struct network *net, const struct network *old);
 
 #endif

@@ -68,12 +68,15 @@ struct network {
 	enum network_scope scope;
 	char *created_rfc3339; /* RFC 3339 with nanoseconds, UTC */
 	bool ipv4, ipv6, internal, attachable, config_only;
-	bool has_dns;			/* containers resolve each other by name */
-	bool has_preexisting_bridge;	/* the bridge existed before and is never deleted */
-	bool routed_closes_unpublished; /* only stored: without it, 2.8.0 opens all routed ports */
-	bool allocates_from_top;	/* allocate downwards, as Docker's IPAM allocates upwards */
+	bool has_dns;		     /* containers resolve each other by name */
+	bool has_preexisting_bridge; /* the bridge existed before and is never deleted */
+	/*
+	 * Only stored.  It tells a routed network whose ports a hand edit has opened from one of an old
+	 * release.  Without it, a migration would undo that edit, as would the installer of 3.0.0.
+	 */
+	bool routed_closes_unpublished;
+	bool allocates_from_top; /* allocate downwards, as Docker's IPAM allocates upwards */
 	bool port_relay_lenient_default; /* the default of the option relay is portmap's "relayLenient" */
-	bool binds_dns_to_egress_ifaces; /* only stored: see allow_options_can_bind_dns() */
 	char *config_from;		 /* NULL: none */
 	struct network_subnet *subnets;
 	size_t n_subnets;

@@ -8,7 +8,7 @@
  *
  * SETTINGS replace those of the network's definition (network-def.h):
  *
- *	"internal": false, "options": {…}, "labels": {…}, "dnsBound": true,
+ *	"internal": false, "options": {…}, "labels": {…},
  *	"pools": {"10.1.0.0/24": {"ipRange": …, "auxAddresses": {…}}}	with scope global
  *
  * Unknown keys are ignored, and a change keeps them; an unknown version is rejected.  No I/O.

@@ -307,7 +307,6 @@ int network_def_parse_create_request(const struct jnode *params, struct network_
 	if (r < 0)
 		return r;
 	d.vni = d.options.vni;
-	d.net.binds_dns_to_egress_ifaces = allow_options_can_bind_dns(&d.net);
 	*ret = d;
 	d = (struct network_def){ 0 };
 

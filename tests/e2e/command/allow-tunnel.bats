@@ -94,10 +94,6 @@ doctor_says() { [[ $(heddle a doctor 2>&1) == *"$1"* ]]; }
 	heddle a network rm other
 
 	update --dns-servers 198.51.100.1
-	# As release 2.1.0 wrote it.
-	on_host a cat "$WEB_FILE" | jq 'del(.heddle.dnsBound, .plugins[0].firewall.bindDNS)' >"$BATS_TEST_TMPDIR/old"
-	on_host a cp "$BATS_TEST_TMPDIR/old" "$WEB_FILE"
-	heddle a repair
 	answered_by 1
 	run ! doctor_says vpn0
 	on_host a ip link delete vpn0
@@ -185,6 +181,11 @@ doctor_says() { [[ $(heddle a doctor 2>&1) == *"$1"* ]]; }
 	start_name_servers
 	on_host a install -D -m 644 "$TOP_DIR/tests/stored/tunnel-1.conflist" "$WEB_FILE"
 	container_attach a c1 --network web --ip 10.60.0.2
+	answered_by 1
+	heddle a repair
+	# An update drops the obsolete keys, which is no edit.
+	run -0 heddle a network update --label a=b web
+	[[ $output == 'changed label a: unset -> b (live)' && $(on_host a cat "$WEB_FILE") != *@(bindDNS|dnsBound)* ]]
 	answered_by 1
 	on_host a ip link delete vpn0
 	no_query_leaves

@@ -74,18 +74,6 @@ is_open() { in_container a far socat /dev/null "TCP:[fd58::2]:$1,connect-timeout
 	on_host a cat $FRONT | jq_true '.heddle.routesPublished and .plugins[0].routedV4'
 }
 
-@test "a VPN-only list gets the keys with which 2.8.0 binds its queries, and a mixed list does not" {
-	local file=/etc/cni/net.d/zz-heddle-web.conflist
-	heddle a network create --allow-egress dev=vpn0,dns --dns-servers 198.51.100.1 web
-	heddle a network create --allow-egress dev=vpn0,dns,host mixed
-	today=$(on_host a cat $file | jq .) mixed=$(on_host a cat "${file/web/mixed}")
-	jq 'del(.heddle.dnsBound, .plugins[0].firewall.bindDNS)' <<<"$today" | on_host a tee $file >/dev/null
-	store podman-2.json $PODMAN_FILE 'del(.ipam_options.dns_bound)'
-	upgrade $file
-	[[ $(on_host a cat $file | jq .) == "$today" && $(on_host a cat "${file/web/mixed}") == "$mixed" ]]
-	[[ $(on_host a cat $PODMAN_FILE | jq .) == "$(jq . "$TOP_DIR/tests/stored/podman-2.json")" ]]
-}
-
 @test "block-routed-except no longer exempts the network's own subnets, unless it names them" {
 	local file=/etc/cni/net.d/zz-heddle-routed.conflist
 	exemptions() { on_host a cat $file | jq -c '[.plugins[0].firewall.blockRoutedExcept[].cidr]'; }
@@ -100,11 +88,4 @@ is_open() { in_container a far socat /dev/null "TCP:[fd58::2]:$1,connect-timeout
 
 	heddle a network update -o block-routed-except=10.200.0.0/24,10.60.0.0/24 routed
 	[[ -z $(prepare_upgrade 2>&1) && $(exemptions) == '["10.200.0.0/24","10.60.0.0/24"]' ]]
-}
-
-@test "the upgrade claims no change of a VPN-only list that it has not made" {
-	jq -c 'del(.ipam_options.dns_bound)' "$TOP_DIR/tests/stored/podman-2.json" | on_host a tee $PODMAN_FILE >/dev/null
-	jq --tab 'del(.heddle.dnsBound, .plugins[0].firewall.bindDNS)' "$TOP_DIR/tests/stored/tunnel-1.conflist" | on_host a tee $FRONT >/dev/null
-	upgrade $FRONT
-	on_host a cat $FRONT | jq_true '.heddle.dnsBound and .plugins[0].firewall.bindDNS'
 }

@@ -61,7 +61,6 @@ CASES = [
 # The keys that forbid no connection, and so have no case.
 NOT_RESTRICTING = {
     "backend": "selects how the other keys are enforced",
-    "bindDNS": "routes the queries of the host's DNS server",
     "fastpath": "speeds up connections that the rules have accepted",
     "firewalldZone": "names a zone, whose rules are the administrator's",
     "iptablesAdminChainName": "names a chain, whose rules are the administrator's",

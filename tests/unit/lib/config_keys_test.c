@@ -36,6 +36,8 @@ static void only_known_keys_are_renamed(void **)
 		  "auxAddresses':{'DNS':1}}" },
 		{ "{'Type':'other','MTU':1,'IPAM':{'Type':'host-local','Subnet':1}}",
 		  "{'type':'other','MTU':1,'ipam':{'type':'host-local','subnet':1}}" },
+		{ "{'heddle':{'dnsBound':true,'labels':{'bindDNS':1}},'firewall':{'BindDNS':true}}",
+		  "{'heddle':{'labels':{'bindDNS':1}},'firewall':{}}" },
 		{ "{'MTU':1,'mtu':2,'Vlan':3,'VLAN':4}", "{'mtu':2,'vlan':3}" },
 		{ "{'firewall':{'Egress':null,'hairpin':null,'HAIRPIN':true},'mine':null}",
 		  "{'firewall':{},'mine':null}" },

@@ -60,7 +60,6 @@ static void assert_predicates(const json_t *conf, const char *label, const char 
 	add_list(text, "ingress", &c.ingress);
 	add_if(text, c.has_allow_list, "has-allow-list");
 	add_if(text, c.is_audit, "audit");
-	add_if(text, c.binds_dns_to_egress_ifaces, "binds-dns");
 	add_if(text, c.is_internal, "internal");
 	add_if(text, c.is_explicitly_not_internal, "external");
 	add_if(text, c.isolation == FIREWALL_SAME_BRIDGE, "same-bridge");
@@ -103,7 +102,6 @@ static void each_kind_of_list_in_each_mode(void **)
 		{ BUILT_IN(AUDIT "'egress': []"), "egress(set restricts dns) audit" },
 		{ BUILT_IN(AUDIT EGRESS_LIST ", 'ingress': " ACL),
 		  "egress(set allow-list dns) ingress(set restricts) has-allow-list audit" },
-		{ BUILT_IN(AUDIT "'bindDNS': true"), "audit binds-dns" },
 	};
 
 	assert_rows(rows, ARRAY_SIZE(rows));
@@ -142,8 +140,7 @@ static void malformed_and_foreign_conflists(void **)
 		{ "{'plugins': [{'firewall': {}}, {'type': 'firewall', 'internal': true}]}", "" },
 		{ BUILT_IN("'egress': null, 'ingress': {'from': 'network'}"), "ingress(set)" },
 		{ BUILT_IN("'egress': ['to', 1]"), "egress(set restricts)" },
-		{ BUILT_IN("'internal': 'true', 'strict': 1, 'bindDNS': 'yes', 'allowMode': true"),
-		  "" },
+		{ BUILT_IN("'internal': 'true', 'strict': 1, 'allowMode': true"), "" },
 		{ BUILT_IN("'ingressPolicy': 2, 'unpublished': false, 'backend': []"), "" },
 		{ BUILT_IN("'ingressPolicy': 'isolated', 'hairpin': 1, 'unpublished': ''"),
 		  "isolated hairpin-key blocks-hairpin closes" },
@@ -179,7 +176,7 @@ static void example_and_stored_conflists(void **)
 		{ "tests/stored/limits-1.conflist", "same-bridge closes" },
 		{ "tests/stored/routed-1.conflist", "same-bridge opens" },
 		{ "tests/stored/tunnel-1.conflist", "egress(set allow-list enforced restricts dns) "
-						    "has-allow-list binds-dns same-bridge closes" },
+						    "has-allow-list same-bridge closes" },
 	};
 	size_t n_listed = 0;
 	glob_t files;

@@ -71,6 +71,9 @@ On a bridge with other machines, conflists that differ in *internal* or *ingress
 While a file is missing, is not valid JSON, or has a value that the plugins refuse, containers are repaired by the version that was last applied.
 An edit concerns the whole bridge, so *repair* _TARGET_ applies it to the network's other containers too.
 
+Old releases stored a routed network with all ports open, and the network's own subnets in _blockRoutedExcept_. *repair* without a target, and
+*--watch*, close both in the file, and keep its other keys, its owner and its mode. To keep a subnet open, name it in the option _block-routed-except_.
+
 *repair* does not change the MTU of a bridge, a parent or a port that heddle did not create, nor one that was set in a container by
 hand or by *tuning*.
 

@@ -28,6 +28,7 @@
 #include "lib/cni/config-dir.h"
 #include "lib/cni/config-file.h"
 #include "lib/kernel/nl.h"
+#include "lib/network/conflist-migration.h"
 #include "lib/network/conflist-mismatch.h"
 #include "lib/network/network.h"
 
@@ -277,6 +278,43 @@ int store_replace_network(const struct network *net, struct err *e)
 
 	return write_conflist_file(&(struct network){ .conflist = doc }, net->conflist_path, false,
 				   e);
+}
+
+bool store_has_unsaved_migration(const struct network *net)
+{
+	AUTO_JSON json_t *migrated = nullptr;
+
+	if (net->looser_conflist)
+		migrated = conflist_migrate(net->looser_conflist, net);
+
+	return migrated;
+}
+
+/* The file is read again: it may have changed, and @net has drop-in plugins and enforced settings. */
+int store_save_migration(const struct host_conf *host_conf, const struct network *net,
+			 struct err *e)
+{
+	AUTO(network_clear) struct network saved = { 0 }, migrated = { 0 };
+	AUTO_FD int lock = store_lock(host_conf, e);
+	struct conf_file file;
+	struct stat st;
+	int r;
+
+	if (lock < 0)
+		return lock;
+	r = conf_file_read(net->conflist_path, false, &file, &st, e);
+	if (r == 0) {
+		r = network_from_conflist(file.doc, net->conflist_path, &saved, e);
+		json_decref(file.doc);
+	}
+	if (r < 0)
+		return err_wrap(e, r, "%s", net->conflist_path);
+	migrated.conflist = conflist_migrate(saved.conflist, &saved);
+	if (!migrated.conflist)
+		return 0;
+	r = write_conflist_file(&migrated, net->conflist_path, false, e);
+
+	return r < 0 ? r : 1;
 }
 
 int store_check_replace_network(const struct network *net, struct err *e)

@@ -200,6 +200,16 @@ int store_add_network(const struct host_conf *host_conf, struct network *net, st
  */
 int store_replace_network(const struct network *net, struct err *e);
 
+/* Whether @net was migrated as it was read (lib/network/conflist-migration.h), and its file was not. */
+bool store_has_unsaved_migration(const struct network *net);
+
+/*
+ * Migrate the file of @net, which CNI runtimes read by themselves.  This takes store_lock().
+ * Return: 1 if it has written the file, or 0; as store_lock() and store_replace_network().
+ */
+int store_save_migration(const struct host_conf *host_conf, const struct network *net,
+			 struct err *e);
+
 /*
  * Return: 0; -EFBIG above CONFIG_FILE_MAX; -EROFS if @net->conflist_path is a symlink to a read-only
  * file.

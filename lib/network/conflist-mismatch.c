@@ -14,6 +14,7 @@
 #include "lib/base/strlist.h"
 #include "lib/base/text.h"
 #include "lib/network/allow-options.h"
+#include "lib/network/conflist-migration.h"
 #include "lib/network/conflist-patch.h"
 #include "lib/network/conflist.h"
 
@@ -227,7 +228,7 @@ static bool has_allow_list(const struct conflist_side *side)
 	return conflist_get_firewall(side->conf).has_allow_list;
 }
 
-/* init/prepare-upgrade writes "" into an old routed network. */
+/* The installer of 3.0.0 wrote "" into an old routed network. */
 static bool has_no_empty_unpublished(const struct conflist_side *side)
 {
 	return !get_key(side, "firewall.unpublished") ||
@@ -610,11 +611,11 @@ static bool states_restriction(const struct network *net)
 json_t *conflist_enforce_metadata(const json_t *doc, const struct network *net)
 {
 	AUTO(conflist_mismatches_clear) struct conflist_mismatches list = { 0 };
-	json_t *stricter = NULL;
+	json_t *stricter = conflist_migrate(doc, net);
 
 	/* netd restores the files of cluster networks. */
 	if (states_restriction(net) && !*json_text(json_object_get(doc, "heddle"), "netd"))
-		conflist_find_mismatches(doc, net, &list);
+		conflist_find_mismatches(stricter ?: doc, net, &list);
 	for (size_t i = 0; i < list.count; i++) {
 		if (!list.items[i].is_metadata_applied)
 			continue;

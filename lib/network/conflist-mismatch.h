@@ -52,7 +52,10 @@ void conflist_find_mismatches(const json_t *doc, const struct network *net,
 void conflist_resolve_mismatch(json_t *doc, const struct network *net,
 			       const struct conflist_mismatches *list, size_t i);
 
-/* Return: a copy of @doc with the enforced settings of @net, owned by the caller; NULL if it has them all. */
+/*
+ * Return: a copy of @doc that is migrated (conflist-migration.h) and has the enforced settings of @net,
+ * owned by the caller; NULL if @doc needs no change.
+ */
 json_t *conflist_enforce_metadata(const json_t *doc, const struct network *net);
 
 #endif

@@ -175,6 +175,7 @@ static void example_and_stored_conflists(void **)
 		{ "tests/stored/lenient-1.conflist", "same-bridge closes" },
 		{ "tests/stored/limits-1.conflist", "same-bridge closes" },
 		{ "tests/stored/routed-1.conflist", "same-bridge opens" },
+		{ "tests/stored/routed-2.conflist", "same-bridge closes" },
 		{ "tests/stored/tunnel-1.conflist", "egress(set allow-list enforced restricts dns) "
 						    "has-allow-list same-bridge closes" },
 	};

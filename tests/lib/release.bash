@@ -24,7 +24,7 @@ old_release() {
 		flock 9
 		[[ -e $OLD_TREE/unpacked ]] || { git -C "$TOP_DIR" archive "$commit" | tar -C "$OLD_TREE" -x && touch "$OLD_TREE/unpacked"; }
 		# Up to 3.0.0, Debian's toolchain built the releases.  A newer one breaks those up to 2.8.0: it clears less of a union.
-		env -u MAKEFLAGS PATH="/usr/bin:$PATH" make -C "$OLD_TREE" -s -j"$(nproc)" SAN= WERROR= "${@:2}" >/dev/null
+		env -u MAKEFLAGS -u CC PATH="/usr/bin:$PATH" make -C "$OLD_TREE" -s -j"$(nproc)" SAN= WERROR= "${@:2}" >/dev/null
 	) 9>"$OLD_TREE.lock" 3>&-
 }
 

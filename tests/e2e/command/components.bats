@@ -63,8 +63,8 @@ list_files() { find "$@" ! -type d ! -name manifest -printf '%P %y %m %l\n' | so
 
 	# The reused objects were compiled with all headers present.
 	grep -rhE '^#include <' lib ipam plugins | sort -u >"$BATS_TEST_TMPDIR/includes.c"
-	alone cni cc -D_GNU_SOURCE -E -o /dev/null "$BATS_TEST_TMPDIR/includes.c"
-	fails_with ev.h alone cni cc -E -include ev.h -x c /dev/null
+	alone cni "${CC:-cc}" -D_GNU_SOURCE -E -o /dev/null "$BATS_TEST_TMPDIR/includes.c"
+	fails_with ev.h alone cni "${CC:-cc}" -E -include ev.h -x c /dev/null
 
 	fails_with 'are missing: libev. On Debian, make deps-helpers installs them' alone cni make "BUILD=$BUILD.new" helpers
 	fails_with 'are missing: dbus-1 smartcols libsodium libnl-genl-3.0 lmdb libmicrohttpd libev nanopb. ' alone cni make "BUILD=$BUILD.new"

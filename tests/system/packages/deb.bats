@@ -6,6 +6,7 @@
 #	make test-deb			build them first, and use Debian 13
 #	make test-deb SUITE=bookworm	Debian 12
 #	BEFORE=DIRECTORY make test-deb	upgrade from the packages there
+#	STARTED_BY=DIRECTORY		with BEFORE: the packages of a release before 3.0.0 start the first container
 #
 # Without BEFORE the upgrade is from the same packages with a lower version.
 
@@ -50,6 +51,7 @@ create_disk() {
 	mkdir -p "$here/image/debs"/{new,old} "$here"/kept/{layers,var/lib,var/log,etc/cni}
 	cp "$DEBS"/*.deb "$here/image/debs/new"
 	cp "$BEFORE"/*.deb "$here/image/debs/old"
+	install -D -t "$here/image/debs/first" "${STARTED_BY:-$BEFORE}"/*.deb
 	install -D -t "$here/image/usr/bin" /bin/busybox
 	machine_configure_podman "$here"
 	cp -a "$MACHINE_ROOT/etc/systemd" "$here/kept/etc/"
@@ -71,9 +73,9 @@ teardown() {
 }
 
 apt_get() { on_machine a sh -c "DEBIAN_FRONTEND=noninteractive apt-get -q -y $*" 3>&-; }
-# install_all old|new [HOST]
+# install_all first|old|new [HOST]
 install_all() { on_machine "${2:-a}" sh -c "DEBIAN_FRONTEND=noninteractive apt-get -q -y --allow-downgrades install /debs/$1/heddle*.deb" 3>&-; }
-# has_packages old|new [HOST]: all are configured, in that version
+# has_packages first|old|new [HOST]: all are configured, in that version
 has_packages() {
 	[[ $(on_machine "${2:-a}" dpkg-query -W -f '${db:Status-Status} ${Version}\n' "${PACKAGES[@]}" | sort -u) == \
 		"installed $(on_machine a sh -c "dpkg-deb -f /debs/$1/heddle_*.deb Version")" ]]
@@ -132,14 +134,19 @@ in_cluster() {
 	on_machine a mkdir -p /etc/docker # as Docker's package
 	on_machine a mkdir -p /etc/cni/net.d /etc/containers/networks /var/lib/cni/{networks,results} # the engines', which a purge leaves
 	before=$(files)
-	install_all old
+	install_all first
 	[[ $(property heddle-netd ActiveState) == active ]]
 
 	# README's first commands.
 	on_machine a heddle network create --subnet 192.168.1.0/24 --ip-range 192.168.1.128/25 web
 	on_machine a sh -ec 'ip netns add one && heddle attach --network web -p 8080:80 one'
-	on_machine a sh -ec 'ip netns add two && heddle attach --network web two'
 	in_netns one busybox httpd -p 80 -h /
+	if [[ -n ${STARTED_BY:-} ]]; then
+		fails_with 'go through 3.0.0' install_all new
+		has_packages first
+		install_all old
+	fi
+	on_machine a sh -ec 'ip netns add two && heddle attach --network web two'
 	serves 127.0.0.1:8080
 	on_machine a heddle doctor
 	podman_finds_us

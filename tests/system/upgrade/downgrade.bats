@@ -9,7 +9,7 @@
 #	agent	a Docker container on the network listed, whose ingress and egress lists have only the client
 #	tv	a container of the internal network lan, on the bridge lan0, which also has the machine pc
 
-# shellcheck disable=SC2016,SC2034,SC2154 # backticks for sed; installation.bash prints $stage; the library sets variables
+# shellcheck disable=SC2034,SC2154 # installation.bash prints $stage; the library sets variables
 
 load installation
 load nodes
@@ -40,20 +40,6 @@ install_and_restart() {
 	start_driver
 	daemon_start n1 repair heddle repair --watch
 	heddle n1 repair --automatic || :
-}
-
-# What this release leaves, and 2.8.0 does not remove by itself
-list_leftovers() {
-	local bridge
-	on_host n1 nft list chain bridge heddle reopened_input | grep mark
-	on_host n1 ip route show type unreachable proto 104
-	for bridge in $(on_host n1 ip -brief link show type bridge | cut -d ' ' -f 1); do
-		on_host n1 tc filter show dev "$bridge" ingress | grep heddle-flush-guard || :
-	done
-}
-
-type_downgrade_commands() {
-	sed -n '/^## Downgrade heddle/,/^## /{/^```sh/,/^```$/{/^```/!p}}' "$TOP_DIR/docs/upgrade.md" | on_host n1 sh -e
 }
 
 add_lan() {
@@ -169,10 +155,6 @@ use_old_release() {
 
 	install_and_restart "$OLD_INSTALL"
 	stage='at the old release'
-	[[ $(list_leftovers) ]]
-	type_downgrade_commands
-	prints '' list_leftovers
-	not grep 'lacks the tc filter' "$BATS_TEST_TMPDIR/repair-n1.log"
 	check_node
 	use_old_release
 	guest_is_kept_out

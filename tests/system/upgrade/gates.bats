@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# The gates for hosts and for peers, with a real 2.5.0 on both nodes of a cluster.  n1 is upgraded in each way of docs/upgrade.md.
+# The gates for hosts and for peers, with a real 2.8.0 on both nodes of a cluster.  n1 goes through 3.0.0, and n2 skips it.
 
 # shellcheck disable=SC2034,SC2154 # installation.bash prints $stage; the library sets variables
 
@@ -10,7 +10,7 @@ load ../../lib/release
 
 setup() {
 	upgrade_setup
-	old_release 2.5.0
+	old_release 2.8.0
 	TOO_OLD_INSTALL=$BATS_TEST_TMPDIR/install
 	env -u MAKEFLAGS make -s -C "$OLD_TREE" WERROR= install DESTDIR="$TOO_OLD_INSTALL" CNIBINDIR=/cni
 }
@@ -34,9 +34,9 @@ attach_local() { heddle n1 attach --network local --ip "10.5.0.$1" "local$1"; }
 attach_grid() { heddle "n$1" attach --network grid --ip "10.20.0.$((1 + $1))" "grid$1"; }
 list_errors() { heddle "$1" doctor --json | jq -r '.[] | select(.severity == "error").finding'; }
 
-@test "containers of 2.5.0 stop the installation and are named by updates; a node of 2.5.0 stays a member, and stops nothing" {
+@test "containers of 2.8.0 stop the installation, but keep running through 3.0.0; a node of 2.8.0 stays a member, and stops nothing" {
 	local n
-	stage='at 2.5.0'
+	stage='at 2.8.0'
 	for n in 1 2; do host_with_release n$n "$TOO_OLD_INSTALL" $n; done
 	netd_run n1 init
 	for n in 1 2; do
@@ -50,29 +50,20 @@ list_errors() { heddle "$1" doctor --json | jq -r '.[] | select(.severity == "er
 	for n in 2 3; do container_new n1 local$n; attach_local $n; done
 	for n in 1 2; do wait_for attach_grid $n; done
 	wait_for pings n1 grid1 10.20.0.3
-	fails_with $'Running: grid1 local2 local3\nheddle: Stop them' prepare_upgrade n1
+	fails_with $'Running: grid1 local2 local3\nheddle: Stop them, install this release, and reboot. Or go through 3.0.0' prepare_upgrade n1
 
-	stage='through 2.8.0'
+	stage='through 3.0.0'
 	install_and_restart n1 "$OLD_INSTALL"
-	fails_with $'Running: grid1 local2 local3\nheddle: Restart or stop them' prepare_upgrade n1
-	heddle n1 detach grid1
-	attach_grid 1
-	fails_with $'Running: local2 local3\n' prepare_upgrade n1
-
-	stage='past the installer, as with copied plugins'
+	prepare_upgrade n1
 	install_and_restart n1 "$NEW_INSTALL"
 	pings n1 local2 10.5.0.3
-	prints '*local2 cannot follow*' list_errors n1
-	run heddle n1 network update -o icc=false local
-	[[ $status -eq 1 && $output == *'cannot update local2'*'restart the container'* ]]
+	heddle n1 network update -o icc=false local
 	not pings n1 local2 10.5.0.3
-	for n in 2 3; do heddle n1 detach local$n; attach_local $n; done
-	heddle n1 repair
-	not pings n1 local2 10.5.0.3
+	heddle n1 network update -o icc=true local
+	pings n1 local2 10.5.0.3
 
-	stage='beside a node of 2.5.0'
-	prepare_upgrade n1
-	wait_for prints 'node n2 runs a release of heddle before 2.8.0*' list_errors n1
+	stage='beside a node of 2.8.0'
+	wait_for prints 'node n2 runs a release of heddle before 3.0.0*' list_errors n1
 	wait_for pings n1 grid1 10.20.0.3
 	wait_for pings n1 grid1 10.99.0.254
 	run heddle n1 network update --internal grid

@@ -46,19 +46,25 @@ static bool is_own_subnet(const struct network *net, const char *cidr)
 	return false;
 }
 
-/* Removes the exemptions of the network's own subnets, unless the option's value @named has them. */
+/*
+ * Removes the network's own subnets from the start of the list, unless the option's value @named has
+ * them.  One that comes later is a hand edit.
+ */
 static void close_floating_addresses(json_t *doc, const struct network *net, const char *named)
 {
 	json_t *acl = json_object_get(conflist_find_plugin(doc, "firewall"), "blockRoutedExcept");
 	AUTO(strlist_clear) struct strlist named_list = { 0 };
 
 	strlist_add_csv(&named_list, named);
-	for (size_t i = json_array_size(acl); i-- > 0;) {
+	for (size_t i = 0; i < json_array_size(acl);) {
 		const json_t *rule = json_array_get(acl, i);
 		const char *cidr = json_text(rule, "cidr");
 
-		if (json_object_size(rule) == 1 && is_own_subnet(net, cidr) &&
-		    !strlist_has(&named_list, cidr))
+		if (json_object_size(rule) != 1 || !is_own_subnet(net, cidr))
+			return;
+		if (strlist_has(&named_list, cidr))
+			i++;
+		else
 			json_array_remove(acl, i);
 	}
 }

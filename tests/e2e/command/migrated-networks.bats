@@ -84,10 +84,11 @@ runtime_add() {
 	in_container a far ip route add 10.58.0.0/24 via 192.0.2.10
 	store routed-1.conflist /run/backup '.mine = 1 | .plugins[0].mtu = 1400'
 	on_host a sh -c 'chown 1234:1235 /run/backup && chmod 0640 /run/backup'
-	repair_watch a
-	# The second time, the migrated file is the one that was last applied.
-	for _ in 1 2; do
+	# From the second time on, the migrated file is the one that was last applied.
+	for time in first before-the-start watched; do
 		on_host a sh -c "cp -p /run/backup /etc/cni/net.d/restored && mv /etc/cni/net.d/restored $FRONT"
+		[[ $time != first ]] || heddle a repair
+		[[ $time != before-the-start ]] || repair_watch a
 		wait_for file_has $FRONT "$CLOSED"
 	done
 	file_has $FRONT '.mine == 1 and .plugins[0].mtu == 1400'
@@ -98,13 +99,16 @@ runtime_add() {
 	run ! is_open 10.58.0.2:5432 1
 }
 
-@test "a rootless user's conflist is migrated by that user's repair, and a file of Podman is closed as it is read" {
+@test "a conflist in another directory is migrated, also by a rootless user, and a file of Podman is closed as it is read" {
 	local dir=/run/home/.config/cni/net.d
 	on_host a mkdir -p $dir
 	store routed-1.conflist $dir/zz-heddle-front.conflist .
+	heddle a --cni-conf-dir $dir repair
+	file_has $dir/zz-heddle-front.conflist "$CLOSED"
+	store routed-1.conflist $dir/zz-heddle-front.conflist .
 	on_host a chown -R 1234 /run/home
 	# It fails in the steps that need root.
-	run on_host a setpriv --reuid 1234 --regid 1234 --clear-groups env HOME=/run/home NETCONFPATH=$dir "$HEDDLE" repair --automatic
+	run on_host a setpriv --reuid 1234 --regid 1234 --clear-groups env HOME=/run/home NETCONFPATH=$dir "$HEDDLE" repair
 	file_has $dir/zz-heddle-front.conflist "$CLOSED"
 
 	in_container a far ip route add 10.7.1.0/24 via 192.0.2.10
@@ -130,6 +134,7 @@ runtime_add() {
 	repair_keeps_files
 	heddle a doctor
 	store routed-2.conflist $FRONT '.plugins[0].firewall.unpublished = "open"'
+	store block-routed-1.conflist $ROUTED '.plugins[0].firewall.blockRoutedExcept |= reverse'
 	repair_keeps_files
 }
 

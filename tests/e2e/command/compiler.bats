@@ -50,6 +50,13 @@ would_fetch() { [[ $(make_here -n "$@") == *"release/fetch-gcc '$FETCHED'"* ]]; 
 	make_here install_missing=: "fetch_gcc=mkdir -p $DIR/cache && cp -r $DIR/new $FETCHED" deps-cni "$DIR/build/obj/plugins/none.o"
 	grep -q plugins/none.c "$DIR/new/gcc.log"
 	not would_fetch deps
+
+	# As in a cache that was moved.
+	install /bin/false "$FETCHED/gcc"
+	fails_with "remove $FETCHED/ and let make deps-cni fetch it" make_here cni
+	rm -r "$FETCHED"
+	would_fetch deps-cni
+	fails_with 'set XDG_CACHE_HOME' release/fetch-gcc "$DIR/my cache/gcc" amd64
 }
 
 @test "a compiler that the user names is never replaced" {

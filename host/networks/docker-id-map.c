@@ -73,7 +73,7 @@ static bool is_recent_symlink(const char *path)
 {
 	struct stat st;
 
-	return lstat(path, &st) == 0 && labs(time(NULL) - st.st_mtime) <= NAME_TIMEOUT_S;
+	return lstat(path, &st) == 0 && llabs(time(NULL) - st.st_mtime) <= NAME_TIMEOUT_S;
 }
 
 char *docker_ids_resolve_network(const struct host_conf *host_conf, const char *id,

@@ -56,6 +56,17 @@ boot() {
 	[[ $output == *'The demo is complete'*$'\n50 different addresses'* ]]
 }
 
+@test "armhf: time_t is as wide as in the libraries that are linked in" {
+	local macros
+	# shellcheck disable=SC2016 # for make
+	macros=$(env -u MAKEFLAGS make -s -C "$TOP_DIR" --eval 'macros: ; @$(call gcc_of,armhf) -dM -E -x c /dev/null' macros)
+	if readelf -sW "$TOP_DIR/build/armhf/sysroot/usr/lib/arm-linux-gnueabihf/libdbus-1.a" | grep -q __clock_gettime64; then
+		[[ $macros == *'_TIME_BITS 64'* ]]
+	else
+		[[ $macros == *__ARM_EABI__* && $macros != *_TIME_BITS* ]]
+	fi
+}
+
 @test "arm64 and armhf: the confined processes work, and none of their system calls is refused" {
 	unpack arm64
 	unpack armhf

@@ -108,6 +108,9 @@ int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned
 int owned_elements_match(struct nl *nl, struct owned_elements *owned, struct element_filter filter,
 			 struct err *e);
 
+/* Whether all keys of @owned exist, whoever owns them.  Return: 1, 0 or a negative errno. */
+int owned_elements_all_exist(struct nl *nl, struct owned_elements *owned, struct err *e);
+
 /**
  * owned_elements_release() - delete those elements of a list that a filter matches
  * @nl:		open NETLINK_NETFILTER socket

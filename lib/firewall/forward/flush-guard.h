@@ -3,7 +3,8 @@
  * flush-guard - keep an isolated or internal bridge closed from `nft flush ruleset` until its rules are back
  *
  * The bridge has a tc filter (tc-mark-filter.h), which drops what it passes to the host without a mark.
- * Two elements of table bridge heddle set the mark, and are added after the bridge's isolation:
+ * Two elements of table bridge heddle set the mark.  Their transaction is bound to a generation that has the
+ * bridge's isolation, so after a flush between the two the bridge stays closed:
  *
  *	reopened_groups		the link group of the network's containers
  *	reopened_macs		the bridge's MAC, for all other ports, which come and go without a call of heddle
@@ -25,6 +26,7 @@ struct err;
 struct forward_policy;
 struct link;
 struct nl;
+struct owned_elements;
 
 #define FLUSH_GUARD_GROUP 6841452
 
@@ -44,8 +46,12 @@ int flush_guard_apply(struct nl *nft, const struct forward_policy *policy, const
 /* Return: 0; -ESTALE with CNI_E_CHECK if flush_guard_apply() would change something; or another errno. */
 int flush_guard_check(struct nl *nft, const struct forward_policy *policy, struct err *e);
 
-/* Reopen the guarded @bridge of an encrypted overlay, without loading eBPF.  Return: 0 or a negative errno. */
-int flush_guard_reopen(struct nl *nft, const char *network, const char *bridge, struct err *e);
+/*
+ * Reopen the guarded @bridge of an encrypted overlay, if the elements of @isolation exist.  It loads no eBPF.
+ * Return: 0 or a negative errno.
+ */
+int flush_guard_reopen(struct nl *nft, const char *network, const char *bridge,
+		       const struct owned_elements *isolation, struct err *e);
 
 /* Remove the guard of @bridge, which may be gone, and @network's elements.  Return: 0 or a negative errno. */
 int flush_guard_remove(const char *network, const char *bridge, struct err *e);

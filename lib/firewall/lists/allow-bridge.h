@@ -9,8 +9,8 @@
  *
  * A list fails closed.  A rule of table bridge heddle marks the frames from the bridge's ports, and
  * the bridge's tc filter (tc-mark-filter.h) drops unmarked ones.  The mark and the lists are
- * installed in one transaction, so after a flush the bridge passes nothing to the host until the
- * lists are back.
+ * installed in one transaction, and in a generation that has the bridge's isolation.  So after a flush
+ * the bridge passes nothing to the host until both are back.
  *
  * A list with keywords needs a bridge that heddle created and that no other network uses.  A plain
  * egress ACL gets all this only while its bridge is such a one, and only for the sources that the
@@ -40,6 +40,9 @@ struct allow_bridge {
 	struct nl *rtnl, *nft;
 	const struct link *link;
 	const struct allow_lists *lists;
+	/* Adds what is missing of the bridge's isolation, which the lists' mark must not precede; or NULL. */
+	int (*isolate)(const struct allow_bridge *request, struct err *e);
+	const void *isolate_data;
 	bool has_gateway; /* the bridge itself has the containers' gateway address */
 	bool is_add;	  /* a container is about to join */
 	/* remove or replace what @lists no longer asks for; always with @is_add */

@@ -247,7 +247,7 @@ static int assign_gateway_addresses(struct nl *nl, const struct network *net,
 	for (size_t i = 0; i < n && r >= 0; i++)
 		r = bridge_set_gateway(nl, gateway_link, &gateways[i], gateways, n, false, e);
 
-	return r;
+	return r < 0 ? r : 0;
 }
 
 static int check_gateways_unassigned(struct nl *nl, const struct network *net, struct err *e)

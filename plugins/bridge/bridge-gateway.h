@@ -38,7 +38,7 @@ int bridge_gateway_reclaim_addresses(struct nl *host_nl, const struct bridge_gat
 /*
  * Assign the gateway addresses of @res to the host and enable forwarding.
  * @is_repair: assume nothing about what an earlier ADD has done.
- * Return: 0, even if the host is not the gateway; -EEXIST with CNI_E_CONFIG naming a conflicting
+ * Return: 1 if an address is new, else 0; -EEXIST with CNI_E_CONFIG naming a conflicting
  * address; or another errno.
  */
 int bridge_gateway_set_up(struct nl *host_nl, const struct bridge_gateway *g,

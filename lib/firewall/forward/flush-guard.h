@@ -13,6 +13,9 @@
  * other ports' broadcasts, so the filter is the lenient one.  An enforced allow-list has the strict one in
  * its place, and sets the mark itself (allow-bridge.h).
  *
+ * Isolation does not separate a container from its host, so the filter passes what is sent to the bridge's
+ * own addresses, unless the network is internal or an overlay.
+ *
  * An encrypted overlay has the guard too: replies to the routing mesh's clients would otherwise follow the
  * default route in clear text.  Its bridge reopens only once netd has restored the rules against that.
  *

@@ -26,8 +26,8 @@ void reopened_networks_finish(const struct host_conf *host_conf, struct reconcil
 			if (r < 0)
 				allow_bridge_record_reopening(net->name);
 		}
-		if (r >= 0 && net->bridge_or_parent)
-			r = flush_guard_release_idle(net->bridge_or_parent, &why);
+		if (r >= 0 && net->bridge_or_parent && flush_guard_is_closed(net->bridge_or_parent))
+			r = flush_guard_release_idle(net->name, net->bridge_or_parent, "", &why);
 		if (r < 0)
 			reconcile_add_network_row(report->failed, net, "network", why.msg);
 	}

@@ -28,6 +28,7 @@
 struct err;
 struct forward_policy;
 struct link;
+struct nft_set;
 struct nl;
 struct owned_elements;
 
@@ -62,10 +63,17 @@ int flush_guard_remove(const char *network, const char *bridge, struct err *e);
 /* Remove the elements of the deleted @bridge, whose network is unknown.  Return: 0 or a negative errno. */
 int flush_guard_forget(struct nl *nft, const struct link *bridge, struct err *e);
 
+/* Return: a set by which @bridge is isolated, or may be after an error; NULL if there is none. */
+const struct nft_set *flush_guard_find_isolation(struct nl *nft, const char *bridge);
+
 /* Whether @bridge has not been reopened since a flush.  False after an error. */
 bool flush_guard_is_closed(const char *bridge);
 
-/* Remove the filter of a closed bridge without containers: no plugin would reopen it for other ports. */
-int flush_guard_release_idle(const char *bridge, struct err *e);
+/*
+ * Remove the guard of a bridge without containers: no plugin would reopen it for other ports.  It stays
+ * while an ADD runs.  @leaving: the port of a container that does not count, or "".  Return: 0 or an errno.
+ */
+int flush_guard_release_idle(const char *network, const char *bridge, const char *leaving,
+			     struct err *e);
 
 #endif

@@ -16,8 +16,8 @@
  * Isolation does not separate a container from its host, so the filter passes what is sent to the bridge's
  * own addresses, unless the network is internal or an overlay.
  *
- * An encrypted overlay has the guard too: replies to the routing mesh's clients would otherwise follow the
- * default route in clear text.  Its bridge reopens only once netd has restored the rules against that.
+ * An overlay's bridge reopens only once netd has restored its rules too.  Without them, an encrypted one's
+ * replies to the routing mesh's clients would follow the default route in clear text.
  *
  * The bridge's link group survives a flush too.  By it, the chain `forward` keeps the networks that have been
  * reopened out of those that have not, so they can be repaired in any order.
@@ -39,8 +39,8 @@ struct owned_elements;
  * @policy: its elements are in the kernel
  * @seen: the bridge as this ADD found it, which saves reading it and its filter; or NULL
  *
- * A bridge gets no filter if heddle did not create it, if it is an unencrypted overlay's, if another filter
- * would run first, or if the kernel refuses.
+ * A bridge gets no filter if heddle did not create it, if another filter would run first, or if the kernel
+ * refuses.
  *
  * Return: 0 or a negative errno.
  */
@@ -51,7 +51,7 @@ int flush_guard_apply(struct nl *nft, const struct forward_policy *policy, const
 int flush_guard_check(struct nl *nft, const struct forward_policy *policy, struct err *e);
 
 /*
- * Reopen the guarded @bridge of an encrypted overlay, if the elements of @isolation exist.  It loads no eBPF.
+ * Reopen the guarded @bridge of an overlay, if the elements of @isolation exist.  It loads no eBPF.
  * Return: 0 or a negative errno.
  */
 int flush_guard_reopen(struct nl *nft, const char *network, const char *bridge,

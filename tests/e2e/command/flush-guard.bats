@@ -36,7 +36,8 @@ arrives_unmarked() {
 plug_guest() {
 	container_new a guest
 	on_host a ip link add vm0 master "$WEB_BRIDGE" up type veth peer name eth0 netns guest
-	in_container a guest sh -ec 'ip address add 10.60.0.200/24 dev eth0; ip address add fd60::200/64 dev eth0 nodad; ip link set eth0 up'
+	in_container a guest sh -ec 'ip address add 10.60.0.200/24 dev eth0; ip address add fd60::200/64 dev eth0 nodad; ip link set eth0 up
+		ip route add default via 10.60.0.1'
 }
 
 @test "after a flush, isolated and internal networks reach nothing beyond their bridge until the repair" {
@@ -57,6 +58,85 @@ plug_guest() {
 	container_reaches a neighbour 2001:db8::1
 	container_reaches a inner 10.62.0.1
 	[[ $(heddle a repair) == 'nothing to repair'* ]]
+}
+
+# talks_with_gateway CONTAINER CONTAINER'S-ADDRESS GATEWAY: in both directions, each with a new ARP or NDP exchange
+talks_with_gateway() {
+	forget_neighbours "$1"
+	container_reaches a "$1" "$3"
+	forget_neighbours "$1"
+	wait_for on_host a ping -q -c 1 -W 1 "$2"
+}
+forget_neighbours() { on_host a sh -ec "ip neighbour flush all nud all; ip -n $1 neighbour flush all nud all"; }
+
+@test "after a flush the host and its containers still reach each other at the gateway, unless the network is internal" {
+	flush
+	talks_with_gateway neighbour 10.60.0.100 10.60.0.1
+	talks_with_gateway neighbour fd60::100 fd60::1
+	for address in 10.61.0.1 192.0.2.10 2001:db8::10; do container_misses a neighbour $address; done
+	heddle a repair
+
+	heddle a network update --internal web
+	flush
+	pin_gateway in_container a neighbour
+	for address in 10.60.0.1 fd60::1; do container_misses a neighbour $address; done
+	heddle a repair
+
+	# The filter of an empty network follows too.
+	heddle a detach neighbour
+	heddle a network update --internal=false web
+	heddle a attach --network web --ip 10.60.0.100 neighbour
+	[[ $(heddle a repair) == 'nothing to repair'* ]]
+	flush
+	talks_with_gateway neighbour 10.60.0.100 10.60.0.1
+}
+
+# by_hand ADD|DEL CONTAINER SUBNET [FIREWALL]: with only the plugins
+by_hand() {
+	jq -n --arg subnet "$3" --argjson firewall "${4:-null}" '{cniVersion: "1.0.0", name: "hand", type: "bridge", bridge: "hand0", $firewall,
+		isDefaultGateway: true, forceAddress: true, ipam: {type: "host-local", $subnet}} | del(.firewall | nulls)' |
+		on_host a env CNI_COMMAND="$1" CNI_CONTAINERID="$2" CNI_IFNAME=eth0 CNI_NETNS="/run/netns/$2" CNI_PATH="$PLUGINS" "$PLUGINS/bridge"
+}
+ISOLATED='{"ingressPolicy": "same-bridge"}'
+
+@test "with only the plugins, an ADD gives the filter a new gateway, and takes it from an internal network" {
+	for name in one two three; do container_new a $name; done
+	by_hand ADD one 10.64.0.0/24 "$ISOLATED"
+	by_hand ADD two 10.65.0.0/24 "$ISOLATED"
+	flush
+	talks_with_gateway two 10.65.0.2 10.65.0.1
+	by_hand DEL one 10.64.0.0/24 "$ISOLATED"
+	by_hand ADD one 10.65.0.0/24 "$ISOLATED"
+	by_hand ADD three 10.65.0.0/24 '{"internal": true}'
+	flush
+	container_misses a two 10.65.0.1
+}
+
+@test "the filter of a hand-written network goes with its last container, also after a flush, but not while an ADD runs" {
+	has_guard() { on_host a tc filter show dev hand0 ingress | grep -q heddle-flush-guard; }
+	for name in one two; do container_new a $name; by_hand ADD $name 10.64.0.0/24 "$ISOLATED"; done
+	flush
+	by_hand DEL one 10.64.0.0/24 "$ISOLATED"
+	container_misses a two 192.0.2.10
+	# The firewall has left the config.
+	by_hand DEL two 10.64.0.0/24
+	by_hand ADD one 10.64.0.0/24
+	flush
+	container_reaches a one 192.0.2.10
+	by_hand DEL one 10.64.0.0/24
+
+	by_hand ADD one 10.64.0.0/24 "$ISOLATED"
+	# This ADD waits in its IPAM plugin, before it has a port.
+	install -D /dev/stdin "$BATS_TEST_TMPDIR/bin/held" <<<"#!/bin/sh"$'\n'"read -r _ <$BATS_TEST_TMPDIR/hold; exec $PLUGINS/host-local"
+	mkfifo "$BATS_TEST_TMPDIR/hold"
+	on_host a env CNI_COMMAND=ADD CNI_CONTAINERID=two CNI_IFNAME=eth0 CNI_NETNS=/run/netns/two CNI_PATH="$BATS_TEST_TMPDIR/bin" "$PLUGINS/bridge" \
+		<<<'{"cniVersion": "1.0.0", "name": "hand", "type": "bridge", "bridge": "hand0", "isDefaultGateway": true,
+			"ipam": {"type": "held", "subnet": "10.64.0.0/24"}, "firewall": '"$ISOLATED}" 3>&- &
+	{ by_hand DEL one 10.64.0.0/24 "$ISOLATED"; has_guard; } 5>"$BATS_TEST_TMPDIR/hold"
+	wait $!
+	by_hand DEL two 10.64.0.0/24 "$ISOLATED"
+	not has_guard
+	[[ $(on_host a nft list table bridge heddle) != *' hand"'* ]]
 }
 
 @test "route_localnet opens nothing after a flush, whichever MAC a frame is sent to" {
@@ -83,7 +163,7 @@ plug_guest() {
 	flush
 	container_attach a late --network web
 	container_reaches a late 192.0.2.1
-	container_misses a other 10.61.0.1
+	container_misses a other 192.0.2.10
 	on_host a ip neighbour replace 10.61.0.2 dev "$(heddle a network inspect -f '{{.Interface}}' other)" \
 		lladdr "$(in_container a other ip -j link show eth0 | jq -r '.[0].address')"
 	send_datagram late 10.61.0.2
@@ -113,7 +193,7 @@ plug_guest() {
 	for mac in 02:00:00:00:77:0{1,2}; do
 		on_host a ip link set "$WEB_BRIDGE" address "$mac"
 		in_container a guest ip neighbour flush all
-		wait_for container_reaches a guest 10.60.0.1
+		wait_for container_reaches a guest 192.0.2.10
 	done
 }
 
@@ -123,9 +203,9 @@ plug_guest() {
 	container_reaches a guest fd60::1
 	heddle a detach neighbour
 	flush
-	container_misses a guest 10.60.0.1
+	container_misses a guest 192.0.2.10
 	heddle a repair
-	container_reaches a guest 10.60.0.1
+	container_reaches a guest 192.0.2.10
 }
 
 @test "a bridge that was empty at the repair serves a port that is added later" {
@@ -133,10 +213,10 @@ plug_guest() {
 	flush
 	heddle a repair
 	plug_guest
-	container_reaches a guest 10.60.0.1
+	container_reaches a guest 192.0.2.10
 	container_attach a late --network web
 	flush
-	container_misses a late 10.60.0.1
+	container_misses a late 192.0.2.10
 }
 
 @test "one repair reopens a bridge without containers that an ADD had reopened before" {
@@ -147,7 +227,7 @@ plug_guest() {
 	heddle a detach late
 	flush
 	heddle a repair
-	container_reaches a guest 10.60.0.1
+	container_reaches a guest 192.0.2.10
 }
 
 @test "the guard outlasts an allow-list and a deleted filter, and goes with the network" {
@@ -157,7 +237,7 @@ plug_guest() {
 	on_host a tc qdisc delete dev "$WEB_BRIDGE" clsact
 	heddle a repair
 	flush
-	container_misses a neighbour 10.60.0.1
+	container_misses a neighbour 192.0.2.10
 	heddle a repair
 	heddle a detach neighbour
 	heddle a network rm web
@@ -174,7 +254,7 @@ plug_guest() {
 	on_host a tc filter add dev "$WEB_BRIDGE" ingress u32 match u32 0 0 classid 1:1
 	heddle a repair
 	flush
-	container_misses a late 10.60.0.1
+	container_misses a late 192.0.2.10
 }
 
 @test "a bridge that heddle did not create gets no filter" {
@@ -206,7 +286,7 @@ plug_guest() {
 	echo "$output"
 	((status != 0))
 	container_reaches a neighbour 192.0.2.1
-	container_misses a other 10.61.0.1
+	container_misses a other 192.0.2.10
 	PLUGINS=$complete heddle a repair
 	container_reaches a other 192.0.2.1
 }

@@ -9,7 +9,7 @@
 #	agent	a Docker container on the network listed, whose ingress and egress lists have only the client
 #	tv	a container of the internal network lan, on the bridge lan0, which also has the machine pc
 
-# shellcheck disable=SC2034,SC2154 # installation.bash prints $stage; the library sets variables
+# shellcheck disable=SC2016,SC2034,SC2154 # backticks for sed; installation.bash prints $stage; the library sets variables
 
 load installation
 load nodes
@@ -40,6 +40,10 @@ install_and_restart() {
 	start_driver
 	daemon_start n1 repair heddle repair --watch
 	heddle n1 repair --automatic || :
+}
+
+type_downgrade_commands() {
+	sed -n '/^## Downgrade heddle/,/^## /{/^```sh/,/^```$/{/^```/!p}}' "$TOP_DIR/docs/upgrade.md" | on_host n1 sh -e
 }
 
 add_lan() {
@@ -155,6 +159,7 @@ use_old_release() {
 
 	install_and_restart "$OLD_INSTALL"
 	stage='at the old release'
+	type_downgrade_commands
 	check_node
 	use_old_release
 	guest_is_kept_out
@@ -164,3 +169,24 @@ use_old_release() {
 	check_node
 	check_traffic
 }
+
+# flushes_after_downgrade [OPTION OF NETD INIT]
+flushes_after_downgrade() {
+	create_cluster "$NEW_INSTALL" "$@"
+	heddle n1 network create --subnet 10.61.0.0/24 main
+	container_attach n1 local --network main
+	start_driver
+	install_and_restart "$OLD_INSTALL"
+	type_downgrade_commands
+	for stage in 'after the first flush' 'after the second flush'; do
+		wait_for heddle n1 doctor
+		on_host n1 nft flush ruleset
+		wait_for pings local $CLIENT
+		wait_for pings grid-n1 $CLIENT
+		wait_for on_host n1 ping -q -c 1 -W 1 "$(address_of grid n2)"
+		check_cluster
+	done
+}
+
+@test "the last release reopens a bridge and a plain overlay after a flush" { flushes_after_downgrade; }
+@test "the last release reopens an overlay in a tunnel after a flush" { flushes_after_downgrade --tunnel; }

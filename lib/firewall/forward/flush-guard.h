@@ -14,7 +14,7 @@
  * its place, and sets the mark itself (allow-bridge.h).
  *
  * Isolation does not separate a container from its host, so the filter passes what is sent to the bridge's
- * own addresses, unless the network is internal or an overlay.
+ * own addresses, unless the network is internal, has an ACL, or is an overlay.
  *
  * An overlay's bridge reopens only once netd has restored its rules too.  Without them, an encrypted one's
  * replies to the routing mesh's clients would follow the default route in clear text.

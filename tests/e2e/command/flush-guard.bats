@@ -112,6 +112,16 @@ ISOLATED='{"ingressPolicy": "same-bridge"}'
 	container_misses a two 10.65.0.1
 }
 
+@test "with an ACL, the filter does not pass the gateway, where a proxy would bypass it" {
+	[[ -e /proc/sys/net/bridge ]] || skip "no br_netfilter"
+	for name in one two; do container_new a $name; done
+	by_hand ADD one 10.64.0.0/24 "$ISOLATED"
+	by_hand ADD two 10.64.0.0/24 '{"ingressPolicy": "same-bridge", "ingress": [{"cidr": "192.0.2.1/32"}]}'
+	container_reaches a two 10.64.0.1
+	flush
+	container_misses a two 10.64.0.1
+}
+
 @test "the filter of a hand-written network goes with its last container, also after a flush, but not while an ADD runs" {
 	has_guard() { on_host a tc filter show dev hand0 ingress | grep -q heddle-flush-guard; }
 	for name in one two; do container_new a $name; by_hand ADD $name 10.64.0.0/24 "$ISOLATED"; done

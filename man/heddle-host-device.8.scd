@@ -59,6 +59,9 @@ one in this list is used.
 	device on the auxiliary bus, such as mlx5_core.sf.4. A device that is bound to vfio-pci, uio_pci_generic or igb_uio has no network
 	interface: the plugin allocates addresses for it and changes no link.
 
+*useInterfaceNetwork* (boolean)
+	Not supported: ADD fails if it is true. List the device's addresses and routes for *heddle-static*(8) instead.
+
 *ipam* (object)
 	The IPAM plugin and its configuration; see *heddle-host-local*(8) and *heddle-static*(8).
 	Without this key, or with an empty type, the container gets an interface but no address.
@@ -67,6 +70,8 @@ one in this list is used.
 
 |[ *Code*
 :< *Meaning*
+|  2
+:  *useInterfaceNetwork* is true
 |  7
 :  invalid config, or the device does not exist
 

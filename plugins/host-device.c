@@ -122,7 +122,8 @@ struct host_device {
 	uint8_t mac[MAC_LEN]; /* of hwaddr */
 	const char *kernelpath;
 	const char *pci_id;
-	const char *device_id; /* chosen by a device manager, replaces pci_id */
+	const char *device_id;	     /* chosen by a device manager, replaces pci_id */
+	bool uses_interface_network; /* upstream's key, which ADD refuses */
 	struct sysfs_location sysfs;
 };
 
@@ -171,6 +172,7 @@ static const struct jn_key conf_keys[] = {
 	{ "hwaddr", JN_CALL, 0, .parse = device_read_hwaddr },
 	{ "kernelpath", JN_CALL, 0, .parse = device_read_kernelpath },
 	{ "pciBusID", JN_STR, offsetof(struct host_device, pci_id) },
+	{ "useInterfaceNetwork", JN_BOOL, offsetof(struct host_device, uses_interface_network) },
 	{ 0 },
 };
 
@@ -209,6 +211,14 @@ static int host_device_read_conf(struct plugin_call *call, struct err *e)
 		r = jn_str(&value, &d->device_id, e);
 	if (r < 0 || call->rq->command == CNI_STATUS)
 		return r;
+	/* Only ADD: a running container with this key must still be checked and repaired. */
+	if (d->uses_interface_network && call->rq->command == CNI_ADD) {
+		r = err_cni(e, CNI_E_FIELD,
+			    "useInterfaceNetwork: heddle cannot copy the device's addresses and "
+			    "routes into the container");
+		return err_advise(e, r, ": ",
+				  "remove the key, and list them in an ipam of type static");
+	}
 	if (is_nonempty(d->device_id))
 		r = find_pci_or_auxiliary_device(d->device_id, &d->sysfs, e);
 	else if (is_nonempty(d->pci_id))

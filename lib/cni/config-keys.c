@@ -50,7 +50,8 @@ static const char keys[][26] = {
 	"reserved", "reservedAllIPv4", "reservedAllIPv6", "resolvConf", "routedV4", "routedV6",
 	"routes", "routesPublished", "runtimeConfig", "scope", "search", "selinuxContext",
 	"skipDefault", "snat", "socket", "socketPath", "subnet", "subnets", "sysctl", "table", "to",
-	"tuning", "txQLen", "type", "value", "version", "vlan", "vlanId", "vlanTrunk", "vrfname",
+	"tuning", "txQLen", "type", "useInterfaceNetwork", "value", "version", "vlan", "vlanId",
+	"vlanTrunk", "vrfname",
 };
 /* clang-format on */
 

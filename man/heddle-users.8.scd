@@ -72,6 +72,8 @@ For a container on several networks, the list of the network on which *heddle ps
 A hand-written _ingress_ ACL (*heddle-firewall*(8)) closes the proxy to all but the host.
 
 While the service is stopped, its process *users-keeper* keeps restricted ports closed. It exits with the last container that has a published port.
+Both restore their rules after a flush, and replace those of a saved ruleset. If the service is killed, its DNAT expires within 10 seconds, and
+restricted ports stay closed.
 
 ## Names
 

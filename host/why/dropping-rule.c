@@ -108,8 +108,7 @@ static bool blame_heddle_rule(struct why *w, const char *verb, const char *traff
 	const char *forwarding = d->family == NFPROTO_IPV6 ? "net.ipv6.conf.all.forwarding"
 							   : "net.ipv4.ip_forward";
 
-	if (d->family == NFPROTO_INET &&
-	    (strcmp(d->table, ROOTLESS_TABLE) == 0 || strcmp(d->table, PROXIES_TABLE) == 0))
+	if (d->family == NFPROTO_INET && strcmp(d->table, PROXIES_TABLE) == 0)
 		return why_blame(w, CAUSE_USER_PROXY_CLOSED);
 	if (strcmp(d->table, TRANSIT_TABLE) == 0)
 		return why_blame(w, CAUSE_TRANSIT_CLOSED, forwarding, traffic);

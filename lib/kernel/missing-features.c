@@ -13,8 +13,7 @@ static const struct {
 				     "heddle cannot recognise its own rules, and is not "
 				     "supported" },
 	[FEATURE_TABLE_OWNER] = { "nftables tables with an owner", "5.13",
-				  "heddle why and heddle doctor cannot trace packets, and "
-				  "heddle-users cannot serve rootless containers" },
+				  "heddle why and heddle doctor cannot trace packets" },
 	[FEATURE_EGRESS_HOOK] = { "the netdev egress hook of nftables", "5.16",
 				  "published ports of services do not reach tasks on other nodes" },
 	[FEATURE_LOCKED_PORTS] = { "locked bridge ports", "5.18",

@@ -15,6 +15,7 @@
  * network has an ingress list, or has become internal since the container was attached.  That holds before
  * the proxy listens, and ends when another user listens on the port, or the container's interface is gone.
  * While the service is stopped, the process users-keeper maintains these closures, until no container has ports.
+ * Both processes undo another program's changes of their tables, such as a flush or a saved ruleset.
  * host/attachments/published-ports.h says where the requested ports are recorded.
  */
 #ifndef USERS_PORT_FORWARD_H

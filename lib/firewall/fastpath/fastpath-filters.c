@@ -12,13 +12,10 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/base/strlist.h"
 #include "lib/firewall/fastpath/fastpath.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/nft/table-names.h"
-
-#define ROOTLESS_TABLES " " ROOTLESS_TABLE " " PROXIES_TABLE " "
 
 /* heddle's tables whose verdicts depend only on the connection and its interfaces, or on VXLAN. */
 static const char *const own_tables[] = { "heddle",	  FILTER_TABLE,	 LB_TABLE,
@@ -40,11 +37,13 @@ static unsigned int base_chain_filter_kind(uint8_t family, const char *table, ui
 		return 0;
 	if (strcmp(table, POLICY_TABLE) == 0)
 		return FILTER_OWN;
+	/* It filters only the frames of rootless containers, whose interfaces have no fast path. */
+	if (family != NFPROTO_INET && strcmp(table, PROXIES_TABLE) == 0)
+		return 0;
 	if (family == NFPROTO_BRIDGE)
 		return FILTER_BRIDGE;
-	/* tc filters come before a netdev chain.  Rootless containers' interfaces have none of ours. */
-	if (family == NFPROTO_NETDEV)
-		return word_in_list(ROOTLESS_TABLES, table) ? 0 : FILTER_FORWARD;
+	if (family == NFPROTO_NETDEV) /* tc filters come before its chains */
+		return FILTER_FORWARD;
 	if (family != NFPROTO_IPV4 && family != NFPROTO_IPV6 && family != NFPROTO_INET)
 		return 0;
 

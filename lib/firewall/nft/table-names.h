@@ -16,7 +16,7 @@
 #define POLICY_TABLE	    "heddle_policy"   /* kubernetes/policy */
 #define PROXIES_TABLE	    "heddle_proxies"  /* rootless-rules.c */
 #define REPLY_ROUTING_TABLE "heddle_answers"  /* reply-routing.c */
-#define ROOTLESS_TABLE	    "heddle_users"    /* rootless-rules.c */
+#define ROOTLESS_TABLE	    "heddle_users"    /* of 3.0.0, and in its saved rulesets */
 #define TRANSIT_TABLE	    "heddle_transit"  /* transit-filter.c */
 #define WHY_TABLE_PREFIX    "heddle_why_"     /* nft-trace.c: one table for each probe */
 

@@ -2,12 +2,13 @@
 /*
  * rootless-rules - DNAT and layer 2 filters for rootless containers
  *
- * The table `inet heddle_users` runs after all other DNAT rules of the host.  So it cannot take a
+ * The table `inet heddle_proxies` runs after all other DNAT rules of the host.  So it cannot take a
  * port from root's containers, another engine or the administrator.
  *
- * The table is owned by the socket that created it: `nft flush ruleset` leaves it alone, and it is
- * deleted when the process exits.  Connections then reach the process that listens on the port.  The
- * ordinary table `inet heddle_proxies` has a copy of the rules that close proxies, which outlives the process.
+ * No table has an owner, and only the chains of macvlans name a device, so a saved ruleset loads.  The
+ * tables therefore outlive their writer, and can come back from a file.  The elements that forward a port
+ * expire unless they are renewed; connections then reach the process that listens on the port.  Those
+ * that close a proxy do not expire.
  */
 #ifndef ROOTLESS_RULES_H
 #define ROOTLESS_RULES_H
@@ -37,38 +38,44 @@ extern const struct nft_set *const rootless_container_sets[];
 
 #define ROOTLESS_NO_DNAT 0 /* the container_port of a mapping that only closes the proxy, to all */
 
+constexpr unsigned int ROOTLESS_TIMEOUT_S = 10; /* of the elements that forward a port */
+
+/* The clients that get DNAT.  All others pass the input hook to the proxies. */
+enum rootless_dnat { ROOTLESS_DNAT_NONE, ROOTLESS_DNAT_HOST, ROOTLESS_DNAT_ALL };
+
 /**
- * rootless_ports_write() - replace all port mappings of rootless containers
- * @nl: open NETLINK_NETFILTER socket, the same each time
- * @only_local_dnat: other machines and containers get no DNAT, and so pass the input hook to the proxies
+ * rootless_ports_write() - replace the table `inet heddle_proxies`, or delete it if it would be empty
+ * @nl: open NETLINK_NETFILTER socket
  *
  * Loopback mappings are left to the user's port proxy.  The list must not have a port twice.
  *
- * Return: 0; -EPERM if another process owns the table; or another errno.  On failure nothing was
- * changed.
+ * Return: 0 or a negative errno.  On failure nothing was changed.
  */
 int rootless_ports_write(struct nl *nl, const struct rootless_container *list, size_t n,
-			 bool only_local_dnat, struct err *e);
+			 enum rootless_dnat dnat, struct err *e);
 
-/*
- * Replace the table `inet heddle_proxies`, or delete it if no proxy is closed.  Unless @has_changed, only
- * restore it after a flush.  Return: 1 if a proxy is closed; 0; or a negative errno.
- */
-int rootless_proxies_write(struct nl *nl, const struct rootless_container *list, size_t n,
-			   bool has_changed, struct err *e);
+/* Restart the timeouts of a @list that was written with DNAT.  Return: 0 or a negative errno. */
+int rootless_ports_renew(struct nl *nl, const struct rootless_container *list, size_t n,
+			 struct err *e);
+
+struct rootless_link {
+	const char *name; /* the host's end of a container's veth pair */
+	bool is_bridge_port;
+};
 
 /**
  * rootless_l2_filter_write() - replace the filters against rogue DHCP servers and broadcast storms
- * @nl: open NETLINK_NETFILTER socket, the same each time
- * @names: the host interfaces of all rootless containers; missing ones are skipped
+ * @nl: open NETLINK_NETFILTER socket
+ * @links: those of all rootless containers; missing ones are skipped
  *
  * Anti-spoofing (antispoof.h, rootless-macvlan-relay.h) restricts a container to its addresses.  It could
  * still reply to the LAN's DHCP clients, which an unprivileged user of the host cannot, or loop a
- * broadcast between two of its interfaces.  The table `netdev heddle_users` is owned by the socket,
- * too, and `netdev heddle_proxies` is the copy that outlives it.
+ * broadcast between two of its interfaces.  Bridge ports are filtered in the table `bridge heddle_proxies`,
+ * and other links in `netdev heddle_proxies`.
  *
  * Return: as rootless_ports_write().
  */
-int rootless_l2_filter_write(struct nl *nl, const char (*names)[IFNAMSIZ], size_t n, struct err *e);
+int rootless_l2_filter_write(struct nl *nl, const struct rootless_link *links, size_t n,
+			     struct err *e);
 
 #endif

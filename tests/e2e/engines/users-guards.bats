@@ -120,7 +120,7 @@ time.sleep(300)' "$@" 3>&- 4>&-)
 	publishes alice one 5514 udp
 	served as alice -- UDP4-RECVFROM:5514,fork SYSTEM:'echo program of alice'
 	# An earlier flow would stay with the process.
-	wait_for eval '[[ $(on_host a nft list table inet heddle_users) == *5514* ]]'
+	wait_for eval '[[ $(on_host a nft list table inet heddle_proxies) == *5514* ]]'
 	on_host a ip netns exec lan python3 -c '
 import os, socket, time
 print(os.getpid(), flush=True)
@@ -142,27 +142,6 @@ while True:
 
 # What a refused client sees if the kernel's reset or ICMP error may not arrive.
 NO_ANSWER='@(refused|silence)'
-
-# answers COMMAND… -- PORT: run addresses.py there, for TCP and UDP in both families; $SERVER is its PID
-answers() {
-	{ read -r SERVER; read -r _; } < <("${@:1:$#-2}" sh -c 'echo $$; exec "$0" serve "$1"' "$DIR/bin/addresses.py" "${!#}")
-	PIDS+=" $SERVER"
-}
-
-# proxied ID [ADDRESS:]PORT NETWORK…: alice's container with that TCP and UDP port, which she requests on each network as Podman does.
-# Her program on the host stands for Podman's proxy.  By TCP it answers with the host's address, and the container with its own.
-proxied() {
-	local pid network address=''
-	[[ $2 != *:* ]] || address=${2%:*}
-	bare pid alice
-	for network in "${@:3}"; do
-		as alice users.py "$(jq -nc --arg id "$1" --arg network "$network" --arg at "$address" --argjson port "${2##*:}" '{method: "attach",
-			params: {network: $network, id: $id, ports: [{hostIP: $at, hostPort: $port, containerPort: 80, protocol: ("tcp", "udp")}]}}')" \
-			"/proc/$pid/ns/net" >/dev/null
-	done
-	answers on_host a nsenter --target "$pid" --net -- 80
-	answers as alice -- "${2##*:}"
-}
 
 # networks 'NAME N [OPTION…]'…: alice's networks, with the subnets 10.N.0.0/24
 networks() {
@@ -315,7 +294,7 @@ ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' |
 
 	helper_start
 	as alice heddle ps >/dev/null
-	wait_for eval 'on_host a nft list set inet heddle_users led4 | grep -q 10.108'
+	wait_for eval 'on_host a nft list set inet heddle_proxies led4 | grep -q 10.108'
 	helper_stop
 	lan_sees refused 192.168.77.8 8080
 	lan_sees '* to 192.168.77.1' 192.168.77.9 8080
@@ -328,7 +307,7 @@ ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' |
 	as alice heddle ps >/dev/null
 }
 
-@test "restrictions: while the DNAT cannot be written, a closure holds and the retries pause" {
+@test "restrictions: while the frame filter cannot be written, a closure holds and the retries pause" {
 	local owner
 	pauses() { timeout 2 strace -e trace=/poll -p "$(pgrep --newest --parent "$(<"$DIR/helper.pid")")" 2>&1 | grep -q 'POLLIN.*POLLIN.*Timeout'; }
 	networks 'taken 114 --allow-ingress none'
@@ -336,15 +315,30 @@ ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' |
 	helper_stop
 	# nft owns the table until its input ends.
 	read -r owner < <(on_host a bash -c 'echo $$; exec > >(nft --interactive >/dev/null)
-		echo "add table inet heddle_users { flags owner; }"; exec sleep 600' 3>&- 4>&-)
+		echo "add table netdev heddle_proxies { flags owner; }"; exec sleep 600' 3>&- 4>&-)
 	PIDS+=" $owner"
-	wait_for on_host a nft list table inet heddle_users
+	wait_for on_host a nft list table netdev heddle_proxies
 	helper_start
 	as alice heddle ps >/dev/null
 	wait_for 10 pauses
-	lan_sees refused 192.168.77.8 8080
+	on_host a nft delete table inet heddle_proxies
+	wait_for lan_sees refused 192.168.77.8 8080
 	kill "$owner"
-	wait_for eval 'on_host a nft list set inet heddle_users led4 | grep -q 10.114'
+	wait_for eval 'on_host a nft list set inet heddle_proxies led4 | grep -q 10.114'
+}
+
+@test "restrictions: a list holds in spite of NetBird's rules, and they are left in place" {
+	networks 'meshed 115 --allow-ingress 192.168.77.9'
+	proxied one 8080 meshed
+	on_host a nft 'table inet netbird { chain input { type filter hook input priority 0; tcp dport 1 drop; }; }'
+	wait_for lan_sees '* to 192.168.77.1' 192.168.77.9 8080
+	wait_for not on_host a nft list chain inet heddle_proxies prerouting
+	on_host a nft insert rule inet heddle_proxies input iifname lan0 accept
+	lan_sees refused 192.168.77.8 8080
+	lan_sees "$NO_ANSWER" 192.168.77.8 8080 udp
+	lan_sees '* to 192.168.77.1' 192.168.77.9 8080
+	[[ $(on_host a nft list chain inet heddle_proxies input) == *'"lan0" accept'* ]]
+	on_host a nft delete table inet netbird
 }
 
 @test "restrictions: a list that comes while heddle-users is stopped holds" {
@@ -564,8 +558,9 @@ inside() { as "$1" nsenter --target "$2" --user --preserve-credentials --net "${
 on() {
 	bare "$2" "$3"
 	as "$3" users.py "$(request attach network "$1" id "$4")" "/proc/${!2}/ns/net" >/dev/null
-	wait_for eval '[[ $(on_host a nft list table netdev heddle_users | grep -c "chain hv") == $(heddle a ps --quiet | grep -c "^u2") ]]'
+	wait_for has_frame_filters
 }
+has_frame_filters() { [[ $(on_host a nft list chains | sed -n "/ heddle_proxies /,/^}/p" | grep -c "chain hv") == $(heddle a ps --quiet | grep -c "^u2") ]]; }
 
 # sends USER PID PORT COUNT: broadcast datagrams from PORT, as a fully privileged process in the container
 sends() {
@@ -597,6 +592,9 @@ while True: print("from", s.recv(100).decode(), flush=True)' >"$1" 3>&- 4>&- &
 	hears "$BATS_TEST_TMPDIR/lan" on_host a ip netns exec lan
 	for net in web lan; do
 		on "$net" one alice "$net"
+		sends alice "$one" 67 1
+		on_host a nft delete table "$([[ $net == web ]] && echo bridge || echo netdev)" heddle_proxies
+		wait_for has_frame_filters
 		sends alice "$one" 67 1
 		helper_stop
 		sends alice "$one" 67 1

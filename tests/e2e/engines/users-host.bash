@@ -189,6 +189,27 @@ server_end() {
 	wait_for port_is_free "${HOST_PIDS[a]}" "$2"
 }
 
+# answers COMMAND… -- PORT: run addresses.py there, for TCP and UDP in both families; $SERVER is its PID
+answers() {
+	{ read -r SERVER; read -r _; } < <("${@:1:$#-2}" sh -c 'echo $$; exec "$0" serve "$1"' "$DIR/bin/addresses.py" "${!#}")
+	PIDS+=" $SERVER"
+}
+
+# proxied ID [ADDRESS:]PORT NETWORK…: alice's container with that TCP and UDP port, which she requests on each network as Podman does.
+# Her program on the host stands for Podman's proxy.  By TCP it answers with the host's address, and the container with its own.
+proxied() {
+	local pid network address=''
+	[[ $2 != *:* ]] || address=${2%:*}
+	bare pid alice
+	for network in "${@:3}"; do
+		as alice users.py "$(jq -nc --arg id "$1" --arg network "$network" --arg at "$address" --argjson port "${2##*:}" '{method: "attach",
+			params: {network: $network, id: $id, ports: [{hostIP: $at, hostPort: $port, containerPort: 80, protocol: ("tcp", "udp")}]}}')" \
+			"/proc/$pid/ns/net" >/dev/null
+	done
+	answers on_host a nsenter --target "$pid" --net -- 80
+	answers as alice -- "${2##*:}"
+}
+
 # root_has NAME: attach an `ip netns` container to the network
 root_has() {
 	on_host a ip netns add "$1"

@@ -94,7 +94,7 @@ namespace() {
 	wait_for not has_keeper
 	on_machine a systemctl restart heddle-users
 	is_closed
-	wait_for on_machine a nft list table inet heddle_users
+	wait_for on_machine a nft list chain inet heddle_proxies ports
 	on_machine a systemctl stop heddle-users.socket heddle-users
 	wait_for has_keeper
 	on_machine a kill -KILL "$one"

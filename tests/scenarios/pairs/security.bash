@@ -86,7 +86,7 @@ alices_podman() {
 # users_port_has_rules HOST PORT
 users_port_has_rules() {
 	local rules
-	rules=$(on_host "$1" nft list table inet heddle_users) && [[ $rules == *"tcp . $2 "* && $rules == *"udp . $2 "* ]]
+	rules=$(on_host "$1" nft list table inet heddle_proxies) && [[ $rules == *"tcp . $2 "* && $rules == *"udp . $2 "* ]]
 }
 
 # ---- daemons and rules ----------------------------------------------------------

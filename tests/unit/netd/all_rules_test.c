@@ -156,7 +156,7 @@ static void make_node(struct nl *nl)
 
 static void make_users(struct nl *nl)
 {
-	static const char names[][IFNAMSIZ] = { "br0" };
+	static const struct rootless_link links[] = { { "br0", false }, { "lo", true } };
 	const struct port_mapping ports[] = {
 		{ IPPROTO_TCP, 8080, 80, { .family = AF_INET } },
 		{ IPPROTO_UDP, 5353, 53, { AF_INET, { 192, 0, 2, 1 } } },
@@ -177,8 +177,8 @@ static void make_users(struct nl *nl)
 	const struct rootless_container c = { p, clients, true };
 
 	owner_init_attachment_tags(&owner, "net", "c1", "eth0");
-	assert_done(rootless_ports_write(nl, &c, 1, false, &lab_err));
-	assert_done(rootless_l2_filter_write(nl, names, 1, &lab_err));
+	assert_done(rootless_ports_write(nl, &c, 1, ROOTLESS_DNAT_ALL, &lab_err));
+	assert_done(rootless_l2_filter_write(nl, links, ARRAY_SIZE(links), &lab_err));
 }
 
 static void the_ruleset_matches_the_golden_file(void **state)

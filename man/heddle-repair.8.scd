@@ -147,7 +147,7 @@ Without netd, the watcher cannot repair overlays.
 
 The watcher listens for the kernel's notifications of deleted interfaces, addresses, routes and rules on the host, and repairs the affected
 containers within a second. The watcher recreates a macvlan, ipvlan or VLAN interface as soon as the parent interface returns. It also applies a network's file when that changes (see EDITED NETWORKS).
-While a file is a symlink, the watcher reads the files every five seconds.
+While a file is a symlink, the watcher reads the files every five seconds. It does not check a container that merely starts or ends.
 
 The watcher logs a line that begins with _repaired_ for each piece of damage. If it applies a network's new settings, the line begins with
 _updated_.

@@ -2,10 +2,10 @@
 /*
  * drift-watch - detect drift: watch netlink for deleted parts of this host's attachments
  *
- * The kernel reports deleted interfaces, addresses, routes and rules.  Deletions by the plugins'
- * own DEL are ignored, so a container that exits causes no work.  Changes inside containers are not
- * reported, but those of a container interface's parent are.  So is another program's route or routing
- * rule that takes a network's traffic.
+ * The kernel reports deleted interfaces, addresses, routes and rules.  What the plugins' own
+ * ADD and DEL do is ignored, and so are the engines' veths: a container that starts or exits causes no
+ * work.  Changes inside containers are not reported, but those of a container interface's parent are.
+ * So is another program's route or routing rule that takes a network's traffic.
  *
  * A deleted chain or set of one network affects only that network's attachments.  A shared one affects
  * all, unless it had no user left (nft-deletion.h).
@@ -18,9 +18,13 @@
 struct cache_entry;
 struct err;
 struct drift_watch;
+struct store;
 
-/* Starts watching.  Initially all attachments count as affected.  Return: 0 or a negative errno. */
-int drift_watch_open(struct drift_watch **ret, struct err *e);
+/*
+ * Starts watching.  Initially all attachments count as affected.  @networks: borrowed; the caller keeps
+ * it current.  Return: 0 or a negative errno.
+ */
+int drift_watch_open(const struct store *networks, struct drift_watch **ret, struct err *e);
 void drift_watch_closep(struct drift_watch **watch);
 
 #define DRIFT_WATCH_N_FDS 2

@@ -20,11 +20,7 @@ bool lan_bridge_is_foreign(const struct link *link)
 	       !bridge_origin_is_heddle(&(struct bridge_evidence){ .link = link });
 }
 
-/*
- * Docker and the upstream plugins name their ports "veth" and seven or eight hexadecimal digits.
- * netavark lets the kernel choose, which appends a decimal number.
- */
-static bool is_engine_port_name(const char *name)
+bool lan_bridge_is_engine_port_name(const char *name)
 {
 	const char *suffix = name + strlen("veth");
 
@@ -37,7 +33,7 @@ static bool is_engine_port_name(const char *name)
 static bool may_lead_to_machine(const struct link *port)
 {
 	return !is_heddle_ifname(port->name) && strcmp(port->kind, "dummy") != 0 &&
-	       (strcmp(port->kind, "veth") != 0 || !is_engine_port_name(port->name));
+	       (strcmp(port->kind, "veth") != 0 || !lan_bridge_is_engine_port_name(port->name));
 }
 
 int lan_bridge_detect(struct nl *route_nl, const struct link *link, struct err *e)

@@ -16,6 +16,12 @@ struct ip_addr;
 struct link;
 struct nl;
 
+/*
+ * Whether @name is that of another project's container port.  Docker and the upstream plugins use "veth"
+ * and seven or eight hexadecimal digits.  netavark lets the kernel choose, which appends a decimal number.
+ */
+bool lan_bridge_is_engine_port_name(const char *name);
+
 /* Whether @link is a bridge that heddle did not create, judged by its settings (bridge-origin.h). */
 bool lan_bridge_is_foreign(const struct link *link);
 

@@ -180,6 +180,16 @@ kill_and_wait() {
 is_dead() { ! grep -qs '^State:.[^ZX]' "/proc/$1/status"; }
 is_traced() { ! grep -qs '^TracerPid:.0$' "/proc/$1/status"; }
 
+# forks_no_worker PID COMMAND…: COMMAND succeeds, and the watcher PID, which has run jobs before, runs none for it.  Use it with
+# wait_for, since earlier work may be pending.  A process's page faults count as its parent's once it is reaped.
+forks_no_worker() {
+	local before
+	before=$(cut -d' ' -f11 "/proc/$1/stat")
+	"${@:2}" || return
+	sleep 1 # ten times the watcher's delay
+	((before > 0)) && [[ $(cut -d' ' -f11 "/proc/$1/stat") == "$before" ]]
+}
+
 # busybox_root DIRECTORY: the root file system of the tests' containers, so that no registry is contacted
 busybox_root() {
 	local applet

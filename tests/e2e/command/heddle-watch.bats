@@ -223,6 +223,78 @@ run_project() {
 	not grep '^repaired web' "$LOG"
 }
 
+# ---- ordinary starts and ends ----
+
+@test "a container's start and end cause no work, and leave nothing to repair" {
+	local network watcher
+	start_and_end() {
+		heddle_attach b "$1" -p 8080:80
+		heddle_ok repair --dry-run
+		echo "$out" >>"$BATS_TEST_TMPDIR/checks"
+		# As udev does on a host with systemd.
+		in_ns host sysctl -qw "net.ipv4.conf.$(jq -r '.result.interfaces[1].name' "$CACHE_DIR/results/$1-b-eth0").rp_filter=2"
+		heddle_ok detach b
+	}
+	netns_add c d
+	create_and_attach a
+	create_and_attach c --allow-egress internet
+	create_and_attach d -o icc=false --ipv6
+	watcher_start
+	watcher=$!
+	for network in net-a net-c net-d; do
+		wait_for forks_no_worker "$watcher" start_and_end "$network"
+	done
+	not grep -v '^nothing to repair' "$BATS_TEST_TMPDIR/checks"
+	not grep '^repaired' "$LOG"
+}
+
+@test "an engine's veths cause no work, except as a network's parent, or on a network's bridge" {
+	local watcher
+	add_and_delete() {
+		in_ns host sh -ec "ip link add $1 up master other0 type veth peer name $2; ip link delete $1"
+	}
+	has_element() { [[ $(in_ns host nft list map bridge heddle allow_ports) == *'"veth7654321"'* ]]; }
+	add_parent() { in_ns host sh -ec 'ip link add veth0123abc up type veth peer name veth0123abd; ip link set veth0123abd up'; }
+	in_ns host ip link add other0 up type bridge
+	add_parent
+	heddle_ok network create -d macvlan -o parent=veth0123abc --subnet 10.55.0.0/24 lan
+	heddle_attach b lan
+	create_and_attach a --allow-egress internet
+	watcher_start
+	watcher=$!
+	wait_for forks_no_worker "$watcher" add_and_delete veth1234567 hd0123456789ab
+	wait_for forks_no_worker "$watcher" add_and_delete veth0 hl0123456789ab
+	in_ns host ip link add veth7654321 up master br-a type veth peer name veth7654322
+	wait_for has_element
+	wait_for forks_no_worker "$watcher" true
+	# The watcher gets all events at once, so that no retry of a failed repair restores the interface.
+	kill -STOP "$watcher"
+	in_ns host ip link delete veth0123abc
+	add_parent
+	kill -CONT "$watcher"
+	wait_for in_ns b ip link show eth0
+}
+
+@test "a port without a standby moves to the container's other network when the first is detached" {
+	local watcher config
+	network_write first 10.55.0.0/24
+	network_write second 10.56.0.0/24 '.bridge = "second0" | .isDefaultGateway = false | .isGateway = true
+		| .portmap.conditionsV4 = ["ip saddr 192.0.2.1"]'
+	config=$(jq -c --argjson runtime "$PORT_8080" '{cniVersion, name, runtimeConfig: $runtime} + .plugins[0]' \
+		"$CNI_CONF_DIR/zz-heddle-first.conflist")
+	cni ADD bridge "$config" a a eth1
+	assert_ok
+	engine_add second a a "$PORT_8080"
+	watcher_start
+	watcher=$!
+	wait_for forks_no_worker "$watcher" true
+	has_published_port ': 10.55.0.'
+	cni DEL bridge "$config" a a eth1
+	assert_ok
+	wait_for grep -q '^\(repaired\|updated\) a .* of second' "$LOG"
+	has_published_port ': 10.56.0.'
+}
+
 # ---- ADDs that overlap another operation ----
 
 # hold_add NETWORK ID NETNS [RUNTIMECONFIG]: an engine's ADD that blocks on a full pipe when it prints its result

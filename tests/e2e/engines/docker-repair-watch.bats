@@ -50,6 +50,24 @@ teardown() {
 	[[ -z $output ]]
 }
 
+@test "dockerd: a container's start and end cause no work, and leave nothing to repair" {
+	need_dockerd
+	local network
+	start_and_end() {
+		docker a run --detach --name one --network "$1" -p 8080:80 bb || return
+		wait_for is_intact || return
+		docker a rm --force one
+	}
+	is_intact() { [[ $(heddle a repair --dry-run) == 'nothing to repair'* ]]; }
+	docker_host a
+	network_new a front
+	run_on a web front -p 9000:80
+	repair_watch a
+	for network in front bridge; do
+		wait_for forks_no_worker "${NETD_PIDS[repair a]}" start_and_end "$network"
+	done
+}
+
 @test "dockerd: a check waits for a disconnect that is about to block Docker's resolver" {
 	need_dockerd
 	local lock sandbox disconnect check

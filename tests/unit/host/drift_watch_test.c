@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "host/networks/store.h"
 #include "host/repair/drift-watch.h"
 #include "lib/base/cleanup.h"
 #include "tests/unit/lab.h"
@@ -14,10 +15,11 @@
 /* Otherwise the containers of overlays would wait for the backoff of their failed repairs. */
 static void netd_restoring_its_table_affects_all_attachments(void **state)
 {
+	const struct store no_networks = { 0 };
 	AUTO(drift_watch_closep) struct drift_watch *watch = NULL;
 
 	(void)lab_nl(state);
-	assert_int_equal(drift_watch_open(&watch, &lab_err), 0);
+	assert_int_equal(drift_watch_open(&no_networks, &watch, &lab_err), 0);
 	drift_watch_reset(watch);
 
 	lab_expect("nft add table inet site", "");

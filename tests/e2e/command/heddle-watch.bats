@@ -295,6 +295,28 @@ run_project() {
 	has_published_port ': 10.56.0.'
 }
 
+# ---- after a flush ----
+
+@test "after a flush, another network's conflist is not read for each container" {
+	local i trace=$BATS_TEST_TMPDIR/trace watcher
+	count_reads() { grep -c 'openat.*zz-heddle-idle.conflist' "$trace"; }
+	heddle_ok network create --disable-dns idle
+	heddle_ok network create --disable-dns busy
+	for i in {1..12}; do
+		netns_add "c$i"
+		heddle_attach "c$i" busy
+	done
+	watcher_start
+	watcher=$!
+	wait_for forks_no_worker "$watcher" true
+	background host strace -f -e trace=openat -o "$trace" -p "$watcher" 2>/dev/null
+	wait_for is_traced "$watcher"
+	in_ns host nft flush ruleset
+	for i in {1..12}; do wait_for grep -q "^repaired c$i " "$LOG"; done
+	i=$(count_reads)
+	((i < 12)) || fail "it was read $i times"
+}
+
 # ---- ADDs that overlap another operation ----
 
 # hold_add NETWORK ID NETNS [RUNTIMECONFIG]: an engine's ADD that blocks on a full pipe when it prints its result

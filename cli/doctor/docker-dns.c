@@ -38,15 +38,15 @@ static bool has_links(const struct engine_container *container)
 }
 
 /* For a list that needs a tunnel this is false, because an entry would bypass the tunnel. */
-static bool refuses_query(const struct network *net, const struct engine_endpoint *endpoint,
-			  const struct allow_flow *f)
+static bool refuses_query(const struct doctor *d, const struct network *net,
+			  const struct engine_endpoint *endpoint, const struct allow_flow *f)
 {
 	const int family = f->peer.family == AF_INET ? ENGINE_IPV4 : ENGINE_IPV6;
 	AUTO(enforced_lists_clear) struct enforced_lists lists = { 0 };
 	struct ip_addr client;
 
 	return ip_parse(endpoint->addresses[family].ip, &client) == 0 &&
-	       enforced_lists_init(&lists, net, NULL) == 0 &&
+	       enforced_lists_init(&lists, net, d->route_nl, d->nft, NULL) == 0 &&
 	       !allow_list_relies_on_devices(&lists.by_direction[ALLOW_EGRESS]) &&
 	       enforced_lists_forbid_egress(&lists, &client, *f, false);
 }
@@ -63,7 +63,7 @@ static const struct network *find_refusing_network(const struct doctor *d,
 			store_network_by_name_or_alias(&d->store, endpoint->network_name);
 
 		if (!net || network_find_subnet(net, &f->peer) ||
-		    (!net->internal && !refuses_query(net, endpoint, f)))
+		    (!net->internal && !refuses_query(d, net, endpoint, f)))
 			return NULL;
 		found = net->internal ? found : net;
 	}

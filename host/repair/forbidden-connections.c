@@ -52,16 +52,24 @@ struct policy {
 	struct firewall_conf firewall;
 };
 
-struct connection_search {
+/* One dump of the conntrack table, and what its networks share. */
+struct sweep {
 	const struct store *store;
+	struct addr_list host_addrs;
+	struct owned_elements lan_bridges, admitted; /* the latter only with these or icc-except */
+	struct connection_search *searches;
+	size_t n_searches;
+	struct conntrack_delete_queue to_delete;
+	int n_open; /* of these */
+};
+
+/* One network's part of a sweep. */
+struct connection_search {
+	const struct sweep *sweep;
 	const struct network *net;
 	struct policy policy;
 	struct enforced_lists lists;
-	struct addr_list host_addrs;
-	struct owned_elements lan_bridges, admitted; /* the latter only with these or icc-except */
-	struct owned_elements acl_addresses;	     /* of the containers that have a plain ACL */
-	struct conntrack_delete_queue to_delete;
-	int n_open; /* of these */
+	struct owned_elements acl_addresses; /* of the containers that have a plain ACL */
 };
 
 /* ---- the rules of lib/firewall/ruleset/ruleset-inet.c, for a first packet ---------------------------- */
@@ -198,8 +206,8 @@ static bool is_on_lan_bridge(const struct connection_search *s, const struct net
 {
 	char ifname[IFNAMSIZ];
 
-	for (size_t i = 0; net->bridge_or_parent && i < s->lan_bridges.count; i++)
-		if (strcmp((const char *)s->lan_bridges.list[i].key.bytes,
+	for (size_t i = 0; net->bridge_or_parent && i < s->sweep->lan_bridges.count; i++)
+		if (strcmp((const char *)s->sweep->lan_bridges.list[i].key.bytes,
 			   network_gateway_ifname(net, ifname)) == 0)
 			return true;
 
@@ -222,8 +230,8 @@ static bool is_container_of(const struct connection_search *s, const struct netw
 		return true;
 	key = nft_build_key(set, ip, network_gateway_ifname(net, ifname));
 	owner_init_network(&owner, net->name);
-	for (size_t i = 0; i < s->admitted.count; i++) {
-		const struct owned_element *element = &s->admitted.list[i];
+	for (size_t i = 0; i < s->sweep->admitted.count; i++) {
+		const struct owned_element *element = &s->sweep->admitted.list[i];
 
 		if (nft_value_equal(&element->key, &key))
 			return owner_tag_matches_network(&owner, element->tag,
@@ -238,18 +246,21 @@ static bool matches_any_tag(const char *, size_t, const void *)
 	return true;
 }
 
-static int find_container_addresses(struct nl *nft, struct connection_search *s, struct err *e)
+static int find_container_addresses(struct nl *nft, struct sweep *sweep, struct err *e)
 {
 	static const struct nft_set *const bridges[] = { &ruleset_lan_bridges, NULL };
 	static const struct nft_set *const admitted[] = { RULESET_BOTH_FAMILIES(forwarded_ips),
 							  NULL };
 	const struct element_filter any = { .match = matches_any_tag };
-	const int r = owned_elements_find(nft, bridges, any, &s->lan_bridges, e);
+	const int r = owned_elements_find(nft, bridges, any, &sweep->lan_bridges, e);
+	bool needs_addresses = sweep->lan_bridges.count > 0;
 
-	if (r < 0 || (s->lan_bridges.count == 0 && !s->policy.firewall.icc_except))
+	for (size_t i = 0; i < sweep->n_searches; i++)
+		needs_addresses |= sweep->searches[i].policy.firewall.icc_except != nullptr;
+	if (r < 0 || !needs_addresses)
 		return r;
 
-	return owned_elements_find(nft, admitted, any, &s->admitted, e);
+	return owned_elements_find(nft, admitted, any, &sweep->admitted, e);
 }
 
 static bool matches_network_tag(const char *tag, size_t len, const void *owner)
@@ -278,16 +289,17 @@ static bool is_icc_exempt(const struct connection_search *s, const struct ip_add
 {
 	const char *owner = NULL;
 
-	for (size_t i = 0; s->policy.firewall.icc_except && !owner && i < s->admitted.count; i++) {
-		const struct ip_addr admitted = get_element_address(&s->admitted.list[i]);
+	for (size_t i = 0; s->policy.firewall.icc_except && !owner && i < s->sweep->admitted.count;
+	     i++) {
+		const struct ip_addr admitted = get_element_address(&s->sweep->admitted.list[i]);
 
 		if (ip_equal(&admitted, ip))
-			owner = s->admitted.list[i].tag;
+			owner = s->sweep->admitted.list[i].tag;
 	}
-	for (size_t i = 0; owner && i < s->admitted.count; i++) {
-		const struct ip_addr admitted = get_element_address(&s->admitted.list[i]);
+	for (size_t i = 0; owner && i < s->sweep->admitted.count; i++) {
+		const struct ip_addr admitted = get_element_address(&s->sweep->admitted.list[i]);
 
-		if (strncmp(s->admitted.list[i].tag, owner, OWNER_KEY_LEN) == 0 &&
+		if (strncmp(s->sweep->admitted.list[i].tag, owner, OWNER_KEY_LEN) == 0 &&
 		    firewall_conf_is_icc_exempt(&s->policy.firewall, &admitted))
 			return true;
 	}
@@ -302,14 +314,14 @@ static struct connection_end classify_end(const struct connection_search *s,
 
 	if (ip_is_loopback(ip))
 		return end;
-	for (const struct addr *host_addr = s->host_addrs.list;
-	     host_addr < s->host_addrs.list + s->host_addrs.count; host_addr++)
+	for (const struct addr *host_addr = s->sweep->host_addrs.list;
+	     host_addr < s->sweep->host_addrs.list + s->sweep->host_addrs.count; host_addr++)
 		if (ip_equal(&host_addr->net.addr, ip))
 			return end;
 	end.kind = is_container_of(s, s->net, ip) ? END_NETWORK : END_OUTSIDE;
 	end.is_icc_exempt = end.kind == END_NETWORK && is_icc_exempt(s, ip);
-	for (size_t i = 0; end.kind == END_OUTSIDE && i < s->store->n_networks; i++) {
-		const struct network *other = &s->store->networks[i];
+	for (size_t i = 0; end.kind == END_OUTSIDE && i < s->sweep->store->n_networks; i++) {
+		const struct network *other = &s->sweep->store->networks[i];
 		struct firewall_conf firewall;
 
 		if (!is_container_of(s, other, ip))
@@ -331,25 +343,33 @@ static struct connection_end classify_end(const struct connection_search *s,
 	return end;
 }
 
+static bool is_entry_forbidden(const struct connection_search *s,
+			       const struct conntrack_entry *entry)
+{
+	const struct connection c = { .client = classify_end(s, &entry->orig.src),
+				      .server = classify_end(s, &entry->reply.src),
+				      .orig_dst = entry->orig.dst,
+				      .proto = entry->orig.proto,
+				      .port = entry->reply.sport,
+				      .orig_dport = entry->orig.dport,
+				      .is_dnat = entry->status & IPS_DST_NAT,
+				      .is_related = entry->status & IPS_EXPECTED };
+
+	return is_forbidden(&s->policy, &c) || is_cut_by_allow_list(s, &c) || is_cut_by_acl(s, &c);
+}
+
 static int queue_if_forbidden(const struct nlmsghdr *nlh, void *data)
 {
-	struct connection_search *s = data;
+	struct sweep *sweep = data;
 	struct conntrack_entry entry;
-	struct connection c;
 
 	conntrack_parse_entry(nlh, &entry);
-	c = (struct connection){ .client = classify_end(s, &entry.orig.src),
-				 .server = classify_end(s, &entry.reply.src),
-				 .orig_dst = entry.orig.dst,
-				 .proto = entry.orig.proto,
-				 .port = entry.reply.sport,
-				 .orig_dport = entry.orig.dport,
-				 .is_dnat = entry.status & IPS_DST_NAT,
-				 .is_related = entry.status & IPS_EXPECTED };
-	if (is_forbidden(&s->policy, &c) || is_cut_by_allow_list(s, &c) || is_cut_by_acl(s, &c)) {
-		conntrack_queue_delete(&s->to_delete, &entry);
-		s->n_open += !entry.is_closed;
-	}
+	for (size_t i = 0; i < sweep->n_searches; i++)
+		if (is_entry_forbidden(&sweep->searches[i], &entry)) {
+			conntrack_queue_delete(&sweep->to_delete, &entry);
+			sweep->n_open += !entry.is_closed;
+			break;
+		}
 
 	return 0;
 }
@@ -357,11 +377,18 @@ static int queue_if_forbidden(const struct nlmsghdr *nlh, void *data)
 static void connection_search_clear(struct connection_search *s)
 {
 	enforced_lists_clear(&s->lists);
-	addr_list_clear(&s->host_addrs);
-	owned_elements_clear(&s->lan_bridges);
-	owned_elements_clear(&s->admitted);
 	owned_elements_clear(&s->acl_addresses);
-	free(s->to_delete.list);
+}
+
+static void sweep_clear(struct sweep *sweep)
+{
+	for (size_t i = 0; i < sweep->n_searches; i++)
+		connection_search_clear(&sweep->searches[i]);
+	free(sweep->searches);
+	addr_list_clear(&sweep->host_addrs);
+	owned_elements_clear(&sweep->lan_bridges);
+	owned_elements_clear(&sweep->admitted);
+	free(sweep->to_delete.list);
 }
 
 static struct policy get_policy(const json_t *conf)
@@ -375,40 +402,62 @@ bool forbidden_connections_may_differ(const json_t *a, const json_t *b)
 	return conflist_firewalls_differ(a, b, KEY_ENDS_CONNECTIONS);
 }
 
-int forbidden_connections_cut(const struct store *s, const struct network *net, struct err *e)
+static int add_search(struct sweep *sweep, const struct network *net, struct nl *route_nl,
+		      struct nl *nft, struct err *e)
 {
-	AUTO(connection_search_clear)
-	struct connection_search search = { .store = s,
-					    .net = net,
-					    .policy = get_policy(net->conflist) };
-	AUTO(nl_closep) struct nl *route_nl = NULL, *ct = NULL;
+	struct connection_search *s = &sweep->searches[sweep->n_searches];
 	int r;
 
-	if (!search.policy.firewall.has_firewall_config || conntrack_is_empty())
+	*s = (struct connection_search){ sweep, net, get_policy(net->conflist) };
+	if (!s->policy.firewall.has_firewall_config)
+		return 0;
+	r = enforced_lists_init(&s->lists, net, route_nl, nft, e);
+	if (r >= 0)
+		r = find_acl_addresses(nft, s, e);
+	if (r < 0)
+		connection_search_clear(s);
+	else
+		sweep->n_searches++;
+
+	return r;
+}
+
+int forbidden_connections_cut(const struct store *s, const struct network *const *nets, size_t n,
+			      struct err *e)
+{
+	AUTO(sweep_clear) struct sweep sweep = { .store = s };
+	AUTO(nl_closep) struct nl *route_nl = NULL, *nft = NULL, *ct = NULL;
+	int r, add_result = 0;
+
+	if (n == 0 || conntrack_is_empty())
 		return 0;
 	r = nl_open(NETLINK_ROUTE, &route_nl, e);
+	if (r >= 0)
+		r = nl_open(NETLINK_NETFILTER, &nft, e);
+	if (r >= 0)
+		r = nl_open(NETLINK_NETFILTER, &ct, e);
 	if (r < 0)
 		return r;
-	r = addr_list_all(route_nl, 0, &search.host_addrs, e);
-	if (r < 0)
-		return r;
-	r = enforced_lists_init(&search.lists, net, e);
-	if (r < 0)
-		return r;
-	r = nl_open(NETLINK_NETFILTER, &ct, e);
-	if (r < 0)
-		return r;
-	r = find_container_addresses(ct, &search, e);
-	if (r < 0)
-		return r;
-	r = find_acl_addresses(ct, &search, e);
+	sweep.searches = xcalloc(n, sizeof(*sweep.searches));
+	for (size_t i = 0; i < n; i++) {
+		struct err why = { 0 };
+
+		add_result = err_keep_first(add_result, e,
+					    add_search(&sweep, nets[i], route_nl, nft, &why), &why);
+	}
+	if (sweep.n_searches == 0)
+		return add_result;
+	r = addr_list_all(route_nl, 0, &sweep.host_addrs, e);
+	if (r >= 0)
+		r = find_container_addresses(nft, &sweep, e);
 	if (r < 0)
 		return r;
 	conntrack_put_dump(ct);
-	r = nl_query(ct, queue_if_forbidden, &search, e);
-	if (r == 0 && search.to_delete.count > 0)
-		r = conntrack_delete_queued(ct, &search.to_delete, e);
+	r = nl_query(ct, queue_if_forbidden, &sweep, e);
+	if (r == 0 && sweep.to_delete.count > 0)
+		r = conntrack_delete_queued(ct, &sweep.to_delete, e);
 	if (r < 0)
 		return err_wrap(e, r, "end the connections that are now forbidden");
-	return search.n_open;
+
+	return add_result < 0 ? add_result : sweep.n_open;
 }

@@ -20,11 +20,14 @@ struct store;
 bool forbidden_connections_may_differ(const json_t *a, const json_t *b);
 
 /**
- * forbidden_connections_cut() - delete their conntrack entries
- * @net: one of @s; its rules are in place, and the sets of its names are refilled
+ * forbidden_connections_cut() - delete their conntrack entries, with one dump of the table
+ * @nets: @n networks of @s; their rules are in place, and the sets of their names are refilled
+ *
+ * An error in reading one network's lists does not keep the others' connections open.
  *
  * Return: the number of connections, without those that had already closed; or a negative errno.
  */
-int forbidden_connections_cut(const struct store *s, const struct network *net, struct err *e);
+int forbidden_connections_cut(const struct store *s, const struct network *const *nets, size_t n,
+			      struct err *e);
 
 #endif

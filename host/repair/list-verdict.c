@@ -2,13 +2,11 @@
 /* list-verdict - see list-verdict.h */
 #include "host/repair/list-verdict.h"
 
-#include <linux/netlink.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
 #include "lib/firewall/ruleset/mesh-addresses.h"
-#include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/allow-options.h"
@@ -25,12 +23,12 @@ static void parse_plain_acl(const struct firewall_list *list, const char *networ
 		(void)acl_parse(&rules, network, direction, ret, NULL);
 }
 
-int enforced_lists_init(struct enforced_lists *l, const struct network *net, struct err *e)
+int enforced_lists_init(struct enforced_lists *l, const struct network *net, struct nl *route_nl,
+			struct nl *nft, struct err *e)
 {
 	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
-	int r;
 
-	*l = (struct enforced_lists){ .network = net->name };
+	*l = (struct enforced_lists){ .network = net->name, .route_nl = route_nl, .nft = nft };
 	/* The containers of other conflists keep the ACLs of their ADD. */
 	if (net->origin == NETWORK_OURS) {
 		parse_plain_acl(&firewall.egress, net->name, ACL_EGRESS,
@@ -46,12 +44,8 @@ int enforced_lists_init(struct enforced_lists *l, const struct network *net, str
 	    !l->by_direction[ALLOW_INGRESS].restricts_traffic)
 		return 0;
 	l->bridge_index = net->bridge_or_parent ? (int)if_nametoindex(net->bridge_or_parent) : 0;
-	r = nl_open(NETLINK_ROUTE, &l->route_nl, e);
-	if (r < 0 || !l->by_direction[ALLOW_EGRESS].restricts_traffic)
-		return r;
-	r = nl_open(NETLINK_NETFILTER, &l->nft, e);
-	if (r < 0)
-		return r;
+	if (!l->by_direction[ALLOW_EGRESS].restricts_traffic)
+		return 0;
 
 	return address_record_read(net->name, &l->resolved_addresses, e);
 }
@@ -63,8 +57,6 @@ void enforced_lists_clear(struct enforced_lists *l)
 		acl_clear(&l->plain_acls[d]);
 	}
 	address_record_clear(&l->resolved_addresses);
-	nl_closep(&l->route_nl);
-	nl_closep(&l->nft);
 }
 
 /* Every list allows heddle's DNS server, whose further addresses are translated to the first. */

@@ -15,11 +15,15 @@ struct enforced_lists {
 	struct acl plain_acls[2];	   /* by enum allow_direction */
 	struct address_record resolved_addresses;
 	int bridge_index;	   /* its index; 0: missing */
-	struct nl *route_nl, *nft; /* of its own, because the caller is in the middle of a dump */
+	struct nl *route_nl, *nft; /* borrowed */
 };
 
-/* @net is borrowed.  Return: 0 or a negative errno; either way enforced_lists_clear() frees @l. */
-int enforced_lists_init(struct enforced_lists *l, const struct network *net, struct err *e);
+/*
+ * @net and the sockets are borrowed.  The verdicts send queries, so neither socket may be in the middle
+ * of a dump.  Return: 0 or a negative errno; either way enforced_lists_clear() frees @l.
+ */
+int enforced_lists_init(struct enforced_lists *l, const struct network *net, struct nl *route_nl,
+			struct nl *nft, struct err *e);
 void enforced_lists_clear(struct enforced_lists *l);
 
 /*

@@ -4,7 +4,7 @@
 #
 # flush-guard - isolated and internal bridges stay closed from `nft flush ruleset` until their repair
 #
-# covers: lib/firewall/forward/flush-guard.* lib/kernel/tc-mark-filter.* host/repair/reopened-networks.*
+# covers: lib/firewall/forward/flush-guard.* lib/kernel/tc-mark-filter.* host/repair/{reopened-networks,forbidden-connections}.*
 
 load ../../lib/cluster
 load ../../lib/allow
@@ -195,6 +195,22 @@ ISOLATED='{"ingressPolicy": "same-bridge"}'
 		if [[ $how == watcher ]]; then repair_watch a; else heddle a repair; fi
 		wait_for has_no_flow
 	done
+}
+
+@test "one dump of the conntrack table ends the forbidden flows of all reopened networks, and no others" {
+	local trace=$BATS_TEST_TMPDIR/trace
+	count_flows() { on_host a grep -c "dport=$1 " /proc/net/nf_conntrack; }
+	heddle a network update --allow-egress internet other
+	on_host a ip -n far route add 10.61.0.0/24 via 192.0.2.10
+	flush
+	send_datagram far 10.60.0.100
+	send_datagram far 10.61.0.2
+	on_host a socat -u - UDP-SENDTO:10.61.0.2:7778 <<<x
+	[[ $(count_flows 7777) == 2 ]]
+	on_host a strace -e trace=sendto,sendmsg -X raw -o "$trace" "$HEDDLE" --cni-plugin-path "$PLUGINS" repair
+	[[ $(count_flows 7777) == 0 && $(count_flows 7778) == 1 ]]
+	# IPCTNL_MSG_CT_GET without a filter
+	[[ $(grep -Ec 'nlmsg_len=20, nlmsg_type=(0x101|0x1<<8\|0x1),' "$trace") == 1 ]] || fail "$(grep nlmsg_len=20, "$trace")"
 }
 
 @test "the watcher reopens the other ports of a bridge whose MAC has changed" {

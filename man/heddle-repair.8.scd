@@ -150,7 +150,8 @@ containers within a second. The watcher recreates a macvlan, ipvlan or VLAN inte
 While a file is a symlink, the watcher reads the files every five seconds. It does not check a container that merely starts or ends.
 
 The watcher logs a line that begins with _repaired_ for each piece of damage. If it applies a network's new settings, the line begins with
-_updated_.
+_updated_. If a repair is undone again and again, the watcher delays it by up to 30 seconds. A flush of the ruleset counts for that only if it
+comes within a second of the last repair.
 
 An engine may have read a network's file just before it changed, and then starts the container with the former settings. On a network that
 heddle created, the plugin adds the firewall's new restrictions itself. If the start ends within a minute of the change, the watcher applies

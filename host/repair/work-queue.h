@@ -63,7 +63,7 @@ void work_queue_clear(struct work_queue *q);
 /* Makes the item due at once, unless it is held back.  Also cuts a backoff short. */
 void work_queue_add(struct work_queue *q, const char *key, int64_t now);
 
-/* Ends all holds, and forgets the earlier repairs: the desired state has changed. */
+/* Ends all holds, and forgets the earlier repairs: the next one is no repetition of them. */
 void work_queue_forget_repairs(struct work_queue *q);
 
 /* When the next item is due; WORK_NEVER: none is waiting.  Frees items with nothing to remember. */

@@ -102,6 +102,19 @@ flush_and_wait() {
 	[[ $(grep -c 'web eth0 of lan needs the same repair again and again' "$LOG") == 1 ]] || fail "$(<"$LOG")"
 }
 
+@test "flushes that do not answer a repair are not held back" {
+	local i watcher
+	network_write lan 10.55.0.0/24
+	engine_add lan web a "$PORT_8080"
+	watcher_start
+	watcher=$!
+	for i in {1..8}; do
+		wait_for forks_no_worker "$watcher" sleep 0.2
+		flush_and_wait
+	done
+	not grep 'again and again' "$LOG"
+}
+
 gateways() { in_ns host ip -o -4 address show dev lan0 | awk '{ print $4 }' | xargs; }
 has_gateway() { [[ $(gateways 2>/dev/null) == "$1" ]]; }
 

@@ -117,20 +117,26 @@ int why_find_source_address(const struct ip_addr *to, uint16_t port, struct ip_a
 
 /* ---- trace rules ----------------------------------------------------------- */
 
-/* From the kernel, because netd may be stopped. */
-static uint16_t find_vxlan_port(int netns)
+/*
+ * Returns this host's VXLAN port from the kernel, because netd may be stopped.  That takes a dump of all
+ * links, and doctor sends probes for each network, so a process asks once.
+ */
+static uint16_t find_vxlan_port(void)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
+	static uint16_t port;
 
-	if (netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0)
+	if (!port && nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
 		(void)link_list_all(nl, &links, NULL);
-	for (size_t i = 0; i < links.count; i++)
+	for (size_t i = 0; !port && i < links.count; i++)
 		if (strcmp(links.list[i].kind, "vxlan") == 0 &&
 		    is_heddle_ifname(links.list[i].name))
-			return links.list[i].vxlan.udp_port;
+			port = links.list[i].vxlan.udp_port;
+	if (!port)
+		port = VXLAN_PORT;
 
-	return VXLAN_PORT;
+	return port;
 }
 
 static int subscribe_trace_events(void *data, struct err *e)
@@ -612,7 +618,7 @@ int why_send_probe(struct packet *p, struct err *e)
 	int r;
 
 	run.exit_ns = p->is_bridged_to_target ? run.target_ns : run.host_ns;
-	p->vxlan_port = run.trace_match.vxlan_port = find_vxlan_port(p->traced_netns[run.host_ns]);
+	p->vxlan_port = run.trace_match.vxlan_port = find_vxlan_port();
 	p->reply = PACKET_SILENT;
 	p->drop.found = p->is_vxlan_encapsulated = p->datagram_reached_target = false;
 	p->n_matched_rules = p->n_foreign_chains = 0;

@@ -74,6 +74,19 @@ stays_constant() {
 	grep -q recv "$TRACE"
 }
 
+@test "doctor does not dump the host's links for each network" {
+	local few many i
+	in_ns host sh -ec 'ip link add uplink up type veth peer name router; ip link set router up alias bystander
+		ip address add 192.0.2.10/24 dev uplink; ip route add default via 192.0.2.1'
+	few=$(count_dumps doctor)
+	for i in 2 3 4 5; do
+		heddle_ok network create --subnet "10.6$i.0.0/24" "net$i"
+		attach "net$i" "n$i"
+	done
+	many=$(count_dumps doctor)
+	((few > 0 && many < few + 4)) || fail "with two networks: $few; with six: $many"
+}
+
 @test "another network's conflist is not read for each container, nor for each network" {
 	reads() {
 		count_reads network update -o icc=false web

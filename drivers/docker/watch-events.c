@@ -78,11 +78,11 @@ static void refresh_all_containers(const struct driver *d)
 static void refresh_spare_guards(const struct driver *d)
 {
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
-	AUTO(store_clear) struct store store = { 0 };
+	AUTO(driver_keep_networks) struct store_snapshot networks = { 0 };
 
 	docker_endpoint_list_load(&all);
-	if (all.count == 0 || store_load_skip_bridge_subnet(d->host_conf, &store, NULL) < 0 ||
-	    !changed_lists_apply(&store, &all))
+	if (all.count == 0 || driver_load_networks(d, nullptr, &networks, NULL) < 0 ||
+	    !changed_lists_apply(&networks.store, &all))
 		return;
 	for (size_t i = 0; i < all.count; i++) {
 		const struct docker_endpoint *endpoint = all.items[i];

@@ -56,15 +56,26 @@ static bool is_network_unchanged(const struct host_conf *host_conf, const struct
 	return true;
 }
 
+/* A file that could not be loaded has no recorded version, and may have been corrected. */
+static bool is_store_unchanged(const struct store *s)
+{
+	for (size_t i = 0; i < s->n_networks; i++)
+		if (store_has_file_changed(&s->networks[i]))
+			return false;
+
+	return s->n_networks > 0 && s->n_skipped_files == 0;
+}
+
 int store_snapshot_refresh(const struct host_conf *host_conf, const char *name,
 			   struct store_snapshot *snap, struct err *e)
 {
 	const struct timespec dir_ctimes[] = { get_change_time(host_conf->conf_dir),
 					       get_change_time(host_conf->podman_network_dir) };
-	const struct network *net = store_network_by_name(&snap->store, name);
+	const struct network *net = name ? store_network_by_name(&snap->store, name) : nullptr;
 
-	if (net && memcmp(dir_ctimes, snap->dir_ctimes, sizeof(dir_ctimes)) == 0 &&
-	    is_network_unchanged(host_conf, &snap->store, net))
+	if (memcmp(dir_ctimes, snap->dir_ctimes, sizeof(dir_ctimes)) == 0 &&
+	    ((net && is_network_unchanged(host_conf, &snap->store, net)) ||
+	     (!name && is_store_unchanged(&snap->store))))
 		return 0;
 	store_clear(&snap->store);
 	memcpy(snap->dir_ctimes, dir_ctimes, sizeof(dir_ctimes));

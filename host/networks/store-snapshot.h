@@ -20,7 +20,7 @@ struct store_snapshot {
 /**
  * store_snapshot_refresh() - bring a snapshot up to date for one network
  * @snap: zeroed at first; free with store_snapshot_clear().  Pointers into its store become invalid.
- * @name: the network, which need not exist
+ * @name: the network, which need not exist; NULL: all networks, by their files' timestamps
  *
  * The store is loaded again if a file has been added, replaced or removed, or if the file of @name
  * or of a network on the same bridge has another content.  Other networks may be outdated.

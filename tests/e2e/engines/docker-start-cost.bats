@@ -4,7 +4,7 @@
 # What the driver does for one start and stop of a container does not depend on the other containers, and its shortcuts
 # survive `docker stats` and live restore.  HEDDLE_OTHERS is the number of other containers, by default 30.
 #
-# covers: drivers/docker/{changed-containers,endpoint,inspect-after-join,sandbox}.*
+# covers: drivers/docker/{changed-containers,endpoint,inspect-after-join,network,sandbox}.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; awk programs
 
@@ -73,6 +73,30 @@ calls_per_start() {
 	beside=$(calls_per_start --expose 80)
 	echo "# with EXPOSE: $exposed system calls, and $beside beside $others containers" >&3
 	((beside * 10 <= exposed * 12))
+}
+
+@test "a start and a stop read no other network's conflist, and follow an edit of their own" {
+	local log=$BATS_TEST_TMPDIR/calls
+	strace -o /dev/null true || skip "machine: strace does not work"
+	reads_only_own_conflist() {
+		local pid pids tracer
+		wait_for driver_is_idle
+		mapfile -t pids < <(driver_pids)
+		strace -q -f -e trace=openat -o "$log" "${pids[@]/#/-p}" 3>&- 4>&- &
+		tracer=$!
+		for pid in "${pids[@]}"; do wait_for eval "is_traced $pid || is_dead $pid"; done
+		docker a run --rm --network web bb true
+		kill "$tracer"
+		wait "$tracer"
+		grep -q zz-heddle-web.conflist "$log" && ! grep zz-heddle-idle.conflist "$log"
+	}
+	docker_host a
+	network_new a idle
+	network_new a web
+	# Each of dockerd's connections has a process, which reads all files once.
+	wait_for reads_only_own_conflist
+	heddle a network update -o com.docker.network.driver.mtu=1400 web
+	[[ $(docker a run --rm --network web bb cat /sys/class/net/eth0/mtu) == 1400 ]]
 }
 
 forwards() { connects b $HOST "$1"; }

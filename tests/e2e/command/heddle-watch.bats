@@ -310,6 +310,34 @@ run_project() {
 
 # ---- after a flush ----
 
+@test "after a flush, one container of each network is repaired first, then the restricted ones, then the rest" {
+	local name watcher seen
+	order() { tail -n "+$((seen + 1))" "$LOG" | awk '$1 == "repaired" && !told[$2]++ { print $2 }' | xargs; }
+	has_all() { [[ $(order | wc -w) == 8 ]]; }
+	network_write acl 10.54.0.0/24 '.firewall = {egress: [{cidr: "192.0.2.0/24"}]}'
+	network_write mixed 10.55.0.0/24 '.firewall = {}'
+	network_write one 10.56.0.0/24 '.firewall = {}'
+	network_write two 10.57.0.0/24 '.firewall = {}'
+	netns_add {acl,mixed,one,two}{1,2}
+	for name in acl{1,2} mixed1 one{1,2} two{1,2}; do engine_add "${name%?}" "$name" "$name"; done
+	# A container keeps the anti-spoofing of its ADD.
+	network_write mixed 10.55.0.0/24 '.firewall = {spoofchk: true}'
+	engine_add mixed mixed2 mixed2
+	network_write mixed 10.55.0.0/24 '.firewall = {}'
+	watcher_start
+	watcher=$!
+	# A slow worker is overtaken by the next, so a busy machine may need several flushes.
+	is_in_order() {
+		wait_for forks_no_worker "$watcher" true
+		seen=$(wc -l <"$LOG")
+		in_ns host nft flush ruleset
+		wait_for has_all
+		order
+		[[ $(order) == 'one1 two1 acl1 acl2 mixed2 mixed1 one2 two2' ]]
+	}
+	wait_for is_in_order
+}
+
 @test "after a flush, another network's conflist is not read for each container" {
 	local i trace=$BATS_TEST_TMPDIR/trace watcher
 	count_reads() { grep -c 'openat.*zz-heddle-idle.conflist' "$trace"; }

@@ -350,12 +350,15 @@ run_project() {
 	watcher_start
 	watcher=$!
 	wait_for forks_no_worker "$watcher" true
-	background host strace -f -e trace=openat -o "$trace" -p "$watcher" 2>/dev/null
+	background host strace -f -e trace=openat,read -o "$trace" -p "$watcher" 2>/dev/null
 	wait_for is_traced "$watcher"
 	in_ns host nft flush ruleset
 	for i in {1..12}; do wait_for grep -q "^repaired c$i " "$LOG"; done
 	i=$(count_reads)
 	((i < 12)) || fail "it was read $i times"
+	# Nor is a worker's report read byte by byte.
+	i=$(grep -c "^$watcher  *read(" "$trace")
+	((i < 500)) || fail "the watcher has called read() $i times"
 }
 
 # ---- ADDs that overlap another operation ----

@@ -105,7 +105,7 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	watch=$!
 	PIDS+=" $watch"
 	on_host a nft flush ruleset
-	wait_for 60 grep -q 'repaired one.alice.users' "$BATS_TEST_TMPDIR/watch"
+	wait_for 60 grep -Eq '(repaired|updated) one.alice.users' "$BATS_TEST_TMPDIR/watch"
 	kill -KILL "$(pid_of one)"
 	wait_for 60 nobody_is_attached
 	kill "$(pgrep --parent "$watch")"

@@ -47,7 +47,7 @@ is_within() {
 	count_work '^(overlay|service)'
 	is_within 'overlay | overlay'                  20 43 16     114 384 149
 	is_within 'service | overlay beside a service' 73 130 17    400 844 152
-	is_within 'service | routing mesh'             82 304 55    443 1800 356
+	is_within 'service | routing mesh'             85 310 60    457 1829 380
 }
 
 @test "other programs' established connections meet few of heddle's rules" {

@@ -53,6 +53,16 @@ flush_without_netd() {
 	all_works
 }
 
+@test "a repair succeeds although netd has not yet restored its rules, and netd then reopens the bridge" {
+	start_overlay
+	for _ in 1 2 3; do
+		on_host a sh -ec "nft flush ruleset; CNI_PATH='$PLUGINS' '$HEDDLE' repair"
+		all_works
+	done
+	on_host a nft delete table bridge heddle
+	wait_for container_reaches a web "$(host_ip lan)"
+}
+
 @test "in a tunnel, no VXLAN enters either" {
 	start_overlay --tunnel
 	flush_without_netd

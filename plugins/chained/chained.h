@@ -38,7 +38,7 @@ int firewall_validate_keys(const struct cni_request *rq, struct err *e);
 int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct forward_policy *ret,
 			 struct err *e);
 
-/* Add the missing elements that isolate @bridge, one of heddle's own.  @rq: of the interface plugin. */
+/* Add the missing elements that isolate @bridge, one of heddle's own. */
 int firewall_isolate_bridge(struct nl *nft, const struct cni_request *rq, const char *bridge,
 			    struct err *e);
 

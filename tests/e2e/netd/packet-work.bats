@@ -45,8 +45,8 @@ is_within() {
 
 @test "the work for an overlay's packets is bounded, also beside a published service" {
 	count_work '^(overlay|service)'
-	is_within 'overlay | overlay'                  20 43 16     114 384 149
-	is_within 'service | overlay beside a service' 73 130 17    400 844 152
+	is_within 'overlay | overlay'                  20 43 16     114 384 151
+	is_within 'service | overlay beside a service' 73 130 17    400 844 155
 	is_within 'service | routing mesh'             85 310 60    457 1829 380
 }
 

@@ -142,20 +142,10 @@ static int delete_bridge(struct nl *nl, const struct network *net, struct bridge
 /* Return: 1 if a container of any network is a port of the bridge, 0, or a negative errno. */
 static int bridge_has_container_ports(struct nl *nl, const char *name, struct err *e)
 {
-	AUTO(link_list_clear) struct link_list all = { 0 };
 	struct link bridge;
-	int r = link_find(nl, name, &bridge, e);
+	const int r = link_find(nl, name, &bridge, e);
 
-	if (r <= 0)
-		return r;
-	r = link_list_all(nl, &all, e);
-	if (r < 0)
-		return r;
-	for (size_t i = 0; i < all.count; i++)
-		if (all.list[i].master == bridge.index && is_heddle_ifname(all.list[i].name))
-			return 1;
-
-	return 0;
+	return r <= 0 ? r : bridge_has_heddle_ports(nl, bridge.index, "", e);
 }
 
 /* For a bridge that is kept. If another network shares it, its next ADD sets them again. */

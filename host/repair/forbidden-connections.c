@@ -241,17 +241,12 @@ static bool is_container_of(const struct connection_search *s, const struct netw
 	return false;
 }
 
-static bool matches_any_tag(const char *, size_t, const void *)
-{
-	return true;
-}
-
 static int find_container_addresses(struct nl *nft, struct sweep *sweep, struct err *e)
 {
 	static const struct nft_set *const bridges[] = { &ruleset_lan_bridges, NULL };
 	static const struct nft_set *const admitted[] = { RULESET_BOTH_FAMILIES(forwarded_ips),
 							  NULL };
-	const struct element_filter any = { .match = matches_any_tag };
+	const struct element_filter any = element_filter_any();
 	const int r = owned_elements_find(nft, bridges, any, &sweep->lan_bridges, e);
 	bool needs_addresses = sweep->lan_bridges.count > 0;
 

@@ -78,7 +78,8 @@ void owned_elements_append_value(struct owned_elements *owned, const struct nft_
 void owned_elements_append(struct owned_elements *owned, const struct nft_set *set, ...);
 void owned_elements_clear(struct owned_elements *owned); /* leaves an empty list */
 
-/* Filters for the elements of the attachment @owner, of any attachment, and for those that GC removes. */
+/* Filters for all elements, for those of the attachment @owner or of any attachment, and for those that GC removes. */
+struct element_filter element_filter_any(void);
 struct element_filter element_filter_by_owner(const struct owner *owner);
 struct element_filter element_filter_any_attachment(void);
 struct element_filter element_filter_garbage(const struct gc *gc);
@@ -108,7 +109,7 @@ int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned
 int owned_elements_match(struct nl *nl, struct owned_elements *owned, struct element_filter filter,
 			 struct err *e);
 
-/* Whether all keys of @owned exist, whoever owns them.  Return: 1, 0 or a negative errno. */
+/* Whether all keys of @owned exist, regardless of their owner tags.  Return: 1, 0 or a negative errno. */
 int owned_elements_all_exist(struct nl *nl, struct owned_elements *owned, struct err *e);
 
 /**

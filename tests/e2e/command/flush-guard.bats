@@ -113,7 +113,7 @@ ISOLATED='{"ingressPolicy": "same-bridge"}'
 }
 
 @test "with an ACL, the filter does not pass the gateway, where a proxy would bypass it" {
-	[[ -e /proc/sys/net/bridge ]] || skip "no br_netfilter"
+	[[ -e /proc/sys/net/bridge ]] || skip "kernel: no br_netfilter"
 	for name in one two; do container_new a $name; done
 	by_hand ADD one 10.64.0.0/24 "$ISOLATED"
 	by_hand ADD two 10.64.0.0/24 '{"ingressPolicy": "same-bridge", "ingress": [{"cidr": "192.0.2.1/32"}]}'

@@ -186,7 +186,7 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	does not.
 
 	Without this option, IPv6 clients of an IPv4-only network reach only Docker's containers, and ports that are published only at an IPv6
-	address. Docker's single-host networks are then more lenient than *auto*; see HEDDLE-PORTS in *heddle-portmap*(8).
+	address. On single-host networks that Docker has created, its containers are then relayed as with *force*; see HEDDLE-PORTS in *heddle-portmap*(8).
 
 *com.docker.network.driver.mtu*, *mtu* (all drivers; 68 to 65535, or 0 for the default)
 	The MTU.

@@ -114,10 +114,7 @@ its clients (see CONDITIONS), the port stays closed until you run *heddle repair
 	driver do. See *Clients outside the host*.
 
 *relayLenient* (boolean, default false)
-	Like "auto", but rules for IPv4 and ufw's stock chains do not stop IPv6 clients; the host's input rules decide, as for docker-proxy. It has
-	no effect if *relay* is "off" or "force", or on a port that the default leaves closed.
-	Any other rule still stops the relay, including those of *ufw route deny*.
-	A ban that you add to a stock chain does not apply to relayed clients, unless it is in an input chain too.
+	Like *relay* "force". It has no effect if *relay* is "off", or on an IPv4-only container whose ports the default leaves closed.
 	Single-host networks that Docker creates without the option *relay* have this key.
 
 *snat* (boolean, default true)
@@ -203,8 +200,8 @@ The host's firewall must accept the published port in INPUT, as it would for a l
 
 - into or out of an internal network, or between the containers of an isolated network, unless it has _hairpin_ and its bridge has other machines
 - to a container with an _ingress_ ACL, or from a network with an _egress_ ACL
-- while any of the administrator's rules can drop forwarded packets, unless *relay* is "force", the mapping has *inputRules*, or
-  *relayLenient* exempts the rule
+- while any of the administrator's rules can drop forwarded packets, unless *relay* is "force", *relayLenient* is set, or the
+  mapping has *inputRules*
 - over IPv6 if portmap runs as a separate plugin in a chain, unless *relay* is "auto" or "force"
 - over IPv6 to an IPv4-only container that is not Docker's, unless *relay* is "auto" or "force", or the port is published only on :: or on
   one IPv6 address

@@ -34,10 +34,9 @@ static int find_host_ipv6_address(struct doctor *d, struct ip_addr *ret, struct 
 	return r;
 }
 
-/* Return: the first port of @ep that only the forward rule closes to IPv6 clients, or 0. */
+/* Return: the first port of @ep that a forward rule would close to IPv6 clients, or 0. */
 static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory_endpoint *ep,
-					const struct ip_addr *host_ipv6,
-					enum forward_filter filtered)
+					const struct ip_addr *host_ipv6)
 {
 	size_t n = 0;
 	AUTO_FREE struct port_mapping *ports = inventory_published_ports(ep, &n);
@@ -54,7 +53,7 @@ static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory
 		if (ports[i].host_ip.family != AF_INET6)
 			continue;
 		/* The ports of one container are alike, and may be thousands. */
-		if (relay_find_container_target(d->nft, d->route_nl, &client, filtered, &target) ==
+		if (relay_find_container_target(d->nft, d->route_nl, &client, true, &target) ==
 			    -EPERM &&
 		    target.ip.family == AF_INET)
 			return client.published_port;
@@ -76,18 +75,15 @@ int doctor_check_ipv6_port_relay(struct doctor *d, struct err *e)
 		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
 		uint16_t port;
 
-		/* The rules are searched only if some rule could close a port. */
-		if (ep->state != INVENTORY_ALIVE ||
-		    find_ipv6_filtered_port(d, ep, &host_ipv6, FORWARD_FILTER_IPV6) == 0)
+		if (ep->state != INVENTORY_ALIVE)
 			continue;
-		if (r == 0) {
-			r = forward_filter_find_drop(d->nft, chain, e);
-			if (r <= 0)
-				return r;
-		}
-		port = find_ipv6_filtered_port(d, ep, &host_ipv6, (enum forward_filter)r);
+		port = find_ipv6_filtered_port(d, ep, &host_ipv6);
 		if (port == 0)
 			continue;
+		/* The rules are searched only if some rule could close a port. */
+		r = forward_filter_find_drop(d->nft, chain, e);
+		if (r <= 0)
+			return r;
 		doctor_report(d, CAUSE_RELAY_CLOSED, chain, cause_arg_int(port), ep->display_name);
 		break;
 	}

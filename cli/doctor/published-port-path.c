@@ -234,7 +234,7 @@ static bool find_relay_target(const struct prober *p, const struct ip_addr *clie
 
 	return filter >= 0 &&
 	       relay_find_container_target(p->doctor->nft, p->doctor->route_nl, &relayed,
-					   (enum forward_filter)filter, ret) == 0 &&
+					   filter > 0, ret) == 0 &&
 	       ret->ip.family == AF_INET;
 }
 

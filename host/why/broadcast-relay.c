@@ -23,15 +23,13 @@ static bool find_broadcast_filter(uint16_t port, char ret_chain[FORWARD_FILTER_S
 	};
 	AUTO(nl_closep) struct nl *nft = NULL, *route_nl = NULL;
 	struct relay_target target;
-	int r;
 
 	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0 ||
 	    nl_open(NETLINK_ROUTE, &route_nl, NULL) < 0)
 		return false;
-	r = forward_filter_find_drop(nft, ret_chain, NULL);
 
-	return r > 0 && relay_find_container_target(nft, route_nl, &client, (enum forward_filter)r,
-						    &target) == -EPERM;
+	return forward_filter_find_drop(nft, ret_chain, NULL) > 0 &&
+	       relay_find_container_target(nft, route_nl, &client, true, &target) == -EPERM;
 }
 
 void note_filtered_broadcasts(struct why *w)

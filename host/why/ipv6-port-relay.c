@@ -37,8 +37,8 @@ bool diagnose_ipv6_relay(struct why *w, const struct inventory_endpoint *ep, str
 					       !netns_same(w->client.netns, w->host_netns) };
 	AUTO(nl_closep) struct nl *nft = NULL, *route_nl = NULL;
 	char chain[FORWARD_FILTER_STRLEN];
-	enum forward_filter filter;
 	struct relay_target target;
+	bool is_filtered;
 	int r;
 
 	*ret_ip = (struct ip_addr){ 0 };
@@ -46,12 +46,11 @@ bool diagnose_ipv6_relay(struct why *w, const struct inventory_endpoint *ep, str
 	    nl_open(NETLINK_NETFILTER, &nft, NULL) < 0 ||
 	    nl_open(NETLINK_ROUTE, &route_nl, NULL) < 0)
 		return false;
-	r = forward_filter_find_drop(nft, chain, NULL);
-	filter = r > 0 ? (enum forward_filter)r : FORWARD_FILTER_NONE;
-	r = relay_find_container_target(nft, route_nl, &client, filter, &target);
+	is_filtered = forward_filter_find_drop(nft, chain, NULL) > 0;
+	r = relay_find_container_target(nft, route_nl, &client, is_filtered, &target);
 	if (r == -EACCES && ep) {
 		client.assumes_relay_auto = true;
-		r = relay_find_container_target(nft, route_nl, &client, filter, &target);
+		r = relay_find_container_target(nft, route_nl, &client, is_filtered, &target);
 	}
 	if (w->obeys_input_rules && client.assumes_relay_auto &&
 	    (r == -EACCES || r == -EPERM || (r == 0 && target.ip.family == w->target_ip.family)))

@@ -153,7 +153,7 @@ static char *read_relay(const struct conflist_side *side, const char *key)
 
 	if (value)
 		return value;
-	return xstrdup(is_lenient ? "lenient" : "auto");
+	return xstrdup(is_lenient ? "force" : "auto");
 }
 
 static char *read_dns_servers(const struct conflist_side *side, const char *key)
@@ -372,7 +372,7 @@ static const struct mismatch_rule rules[] = {
 	{ "mtu", { "mtu" } },
 	{ "host_binding_ipv4", { "portmap.hostIP" }, .is_looser = has_other_address },
 	{ "relay", { "portmap.relay", "portmap.relayLenient" }, read_relay,
-	  .strictness_order = " off auto lenient force ", .looser_only_if_explicit = true },
+	  .strictness_order = " off auto force ", .looser_only_if_explicit = true },
 	{ "dns-servers", { "dnsServers" }, read_dns_servers },
 	{ "host-access", { "hostAccess" }, read_addresses },
 	{ "host-access-forward", { "hostAccessForward" }, read_bool,

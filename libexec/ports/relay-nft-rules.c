@@ -172,19 +172,15 @@ void relay_rescan_forward_filter(struct rules *rules)
 	struct err e = { 0 };
 	const int found = forward_filter_find_drop(rules->nft, chain, &e);
 	/* If the rules cannot be read, assume that they drop. */
-	const enum forward_filter kind = found < 0 ? FORWARD_FILTER_IPV6
-						   : (enum forward_filter)found;
+	const bool is_filtered = found != 0;
 
-	if (kind > rules->forward_filter)
-		syslog(LOG_NOTICE, "not relaying clients from outside the host%s: %s%s",
-		       kind == FORWARD_FILTER_SOME
-			       ? ", except over IPv6 to networks that Docker has created"
-			       : "",
+	if (is_filtered && !rules->is_filtered)
+		syslog(LOG_NOTICE,
+		       "relaying clients from outside the host only where that is forced: %s%s",
 		       found > 0 ? chain : e.msg, found > 0 ? " can drop forwarded packets" : "");
-	rules->forward_filter = kind;
-	steering_set_forward_filter(&rules->sk_lookup_steering, kind);
-	toggle_nft_flag_set(rules, &ruleset_admin_filtered_protos6, kind == FORWARD_FILTER_IPV6);
-	toggle_nft_flag_set(rules, &ruleset_admin_filtered_protos, kind != FORWARD_FILTER_NONE);
+	rules->is_filtered = is_filtered;
+	steering_set_forward_filter(&rules->sk_lookup_steering, is_filtered);
+	toggle_nft_flag_set(rules, &ruleset_admin_filtered_protos, is_filtered);
 }
 
 /* ---- chains -------------------------------------------------------------------------------- */
@@ -292,7 +288,6 @@ void relay_rules_remove(struct rules *rules)
 	nft_begin_batch(&b, rules->nft, 0);
 	nft_flush_set(&b, &ruleset_loopback_relay_protos);
 	nft_flush_set(&b, &ruleset_admin_filtered_protos);
-	nft_flush_set(&b, &ruleset_admin_filtered_protos6);
 	(void)nft_commit(&b, NULL);
 	steering_detach(&rules->sk_lookup_steering);
 	delete_relay_chains(rules, ruleset_relay.n_chains);

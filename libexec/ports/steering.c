@@ -139,7 +139,7 @@ static void replace_keys(struct steering *s, int map, struct map_keys *current,
 
 /* ---- ports --------------------------------------------------------------------------------- */
 
-enum { RELAY4, RELAY6, NEAR6, OUTSIDE4, OUTSIDE6, FORCED6, LENIENT6, PORT6, N_SETS };
+enum { RELAY4, RELAY6, NEAR6, OUTSIDE4, OUTSIDE6, FORCED6, PORT6, N_SETS };
 
 static const struct nft_set *const port_sets[N_SETS] = {
 	[RELAY4] = &ruleset_relay_local4,
@@ -148,20 +148,17 @@ static const struct nft_set *const port_sets[N_SETS] = {
 	[OUTSIDE4] = &ruleset_relay_external4,
 	[OUTSIDE6] = &ruleset_relay_external6,
 	[FORCED6] = &ruleset_relay_despite_filter6,
-	[LENIENT6] = &ruleset_relay_despite_ufw6,
 	[PORT6] = &ruleset_port6,
 };
 
 #define IN(set) (1 << (set))
 
 /* Return: the kinds of clients that the relay takes at a TCP port which is in @sets. */
-static uint32_t select_clients(uint8_t sets, enum forward_filter forward_filter)
+static uint32_t select_clients(uint8_t sets, bool is_filtered)
 {
-	const bool unfiltered = forward_filter == FORWARD_FILTER_NONE || sets & IN(FORCED6) ||
-				(sets & IN(LENIENT6) && forward_filter != FORWARD_FILTER_IPV6);
 	const uint32_t local = (sets & (IN(RELAY6) | IN(NEAR6))) ? FROM_HOST : 0;
 
-	if (!(sets & IN(OUTSIDE6)) || !unfiltered)
+	if (!(sets & IN(OUTSIDE6)) || (is_filtered && !(sets & IN(FORCED6))))
 		return local;
 
 	/* DNAT leaves clients of a port in PORT6 only if its conditions are host-only, which forces it. */
@@ -181,9 +178,8 @@ static void set_port_sets(struct steering *s, bool udp, uint32_t port, uint8_t s
 	s->set_bits_by_port[udp][port] = sets;
 	s->n_relayed_ports += (size_t)(!!(sets & ~IN(PORT6)) - !!(before & ~IN(PORT6)));
 	s->n_tproxy_only_ports += (size_t)(!!(sets & tproxy_sets) - !!(before & tproxy_sets));
-	if (!udp &&
-	    select_clients(sets, s->forward_filter) != select_clients(before, s->forward_filter))
-		put_entry(s, s->ports_map, &port, select_clients(sets, s->forward_filter));
+	if (!udp && select_clients(sets, s->is_filtered) != select_clients(before, s->is_filtered))
+		put_entry(s, s->ports_map, &port, select_clients(sets, s->is_filtered));
 }
 
 struct set_change {
@@ -264,15 +260,15 @@ static int read_port_sets(struct steering *s, struct nl *nft)
 	return count_one_address_ports(s, nft);
 }
 
-void steering_set_forward_filter(struct steering *s, enum forward_filter forward_filter)
+void steering_set_forward_filter(struct steering *s, bool is_filtered)
 {
-	if (forward_filter == s->forward_filter)
+	if (is_filtered == s->is_filtered)
 		return;
-	s->forward_filter = forward_filter;
+	s->is_filtered = is_filtered;
 	for (uint32_t port = 0; port <= UINT16_MAX; port++)
 		if (s->set_bits_by_port[false][port] & IN(OUTSIDE6))
 			put_entry(s, s->ports_map, &port,
-				  select_clients(s->set_bits_by_port[false][port], forward_filter));
+				  select_clients(s->set_bits_by_port[false][port], is_filtered));
 }
 
 void steering_note_event(struct steering *s, const struct nlmsghdr *nlh)

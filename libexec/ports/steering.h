@@ -31,7 +31,7 @@ struct steering {
 	int program_fd, bpf_link, ports_map, addresses_map, internal_net_bridges_map;
 	int route_events_fd; /* readable when steering_refresh() should run */
 	struct map_keys local_routes, internal_net_bridges;
-	enum forward_filter forward_filter;
+	bool is_filtered;
 	bool sets_stale, internal_net_bridges_stale, routes_stale;
 	bool awaits_internal_net_bridge; /* an internal network's bridge does not exist yet */
 	int bpf_map_error;		 /* of a map update; the program must not be used then */
@@ -55,7 +55,7 @@ void steering_close(struct steering *s);
 void steering_note_event(struct steering *s, const struct nlmsghdr *nlh);
 /* Read what the notifications have left open, and the host's addresses if they have changed. */
 void steering_refresh(struct steering *s, struct nl *nft, struct nl *route_nl);
-void steering_set_forward_filter(struct steering *s, enum forward_filter forward_filter);
+void steering_set_forward_filter(struct steering *s, bool is_filtered);
 
 /* Attach the program if it is loaded and its maps are complete.  Return: whether it is attached. */
 bool steering_attach(struct steering *s);

@@ -243,7 +243,7 @@ static int check_network_policies(struct nl *nft, struct nl *route_nl, const str
 static int check_external_relay_client(struct nl *nft, struct nl *route_nl,
 				       const struct relay_client *c,
 				       const struct published_port *found, const struct ip_addr *ip,
-				       enum forward_filter filter_kind)
+				       bool is_filtered)
 {
 	const bool v4 = c->dst.family == AF_INET;
 	const struct nft_set *relayable = ip->family == AF_INET ? &ruleset_relay_targets4
@@ -256,8 +256,6 @@ static int check_external_relay_client(struct nl *nft, struct nl *route_nl,
 							: &ruleset_relay_external6;
 	const struct nft_set *forced6 = is_one_address ? &ruleset_hostport_relay_despite_filter6
 						       : &ruleset_relay_despite_filter6;
-	const struct nft_set *lenient6 = is_one_address ? &ruleset_hostport_relay_despite_ufw6
-							: &ruleset_relay_despite_ufw6;
 	const struct nft_elem *port = &found->elem;
 	int r = is_port_in_relay_set(nft, v4 ? outside4 : outside6, c, port);
 
@@ -270,11 +268,9 @@ static int check_external_relay_client(struct nl *nft, struct nl *route_nl,
 	r = check_network_policies(nft, route_nl, c, ip);
 	if (r < 0)
 		return r;
-	if (filter_kind == FORWARD_FILTER_NONE)
+	if (!is_filtered)
 		return 0;
 	r = is_port_in_relay_set(nft, v4 ? forced4 : forced6, c, port);
-	if (r == 0 && !v4 && filter_kind != FORWARD_FILTER_IPV6)
-		r = is_port_in_relay_set(nft, lenient6, c, port);
 
 	if (r == 0)
 		return -EPERM;
@@ -294,7 +290,7 @@ static struct relay_target parse_port_target(const struct nft_elem *port)
 }
 
 int relay_find_container_target(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
-				enum forward_filter filter_kind, struct relay_target *ret)
+				bool is_filtered, struct relay_target *ret)
 {
 	struct relay_target target;
 	struct published_port port;
@@ -304,7 +300,7 @@ int relay_find_container_target(struct nl *nft, struct nl *route_nl, const struc
 		return r < 0 ? r : -ENOENT;
 	target = parse_port_target(&port.elem);
 	if (c->is_from_outside_host)
-		r = check_external_relay_client(nft, route_nl, c, &port, &target.ip, filter_kind);
+		r = check_external_relay_client(nft, route_nl, c, &port, &target.ip, is_filtered);
 	else
 		r = 0;
 	if (r == 0 || r == -EPERM)
@@ -314,7 +310,7 @@ int relay_find_container_target(struct nl *nft, struct nl *route_nl, const struc
 }
 
 int relay_check_connection(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
-			   enum forward_filter filter_kind, const struct relay_target *target)
+			   bool is_filtered, const struct relay_target *target)
 {
 	struct relay_target mapped;
 	struct published_port port;
@@ -323,9 +319,9 @@ int relay_check_connection(struct nl *nft, struct nl *route_nl, const struct rel
 		mapped = parse_port_target(&port.elem);
 		if (ip_equal(&mapped.ip, &target->ip))
 			return check_external_relay_client(nft, route_nl, c, &port, &target->ip,
-							   filter_kind);
+							   is_filtered);
 		/* The port has moved to another address, but forward rules concern both. */
-		if (check_external_relay_client(nft, route_nl, c, &port, &mapped.ip, filter_kind) ==
+		if (check_external_relay_client(nft, route_nl, c, &port, &mapped.ip, is_filtered) ==
 		    -EPERM)
 			return -EPERM;
 	}

@@ -39,15 +39,15 @@ struct relay_target {
 /**
  * relay_find_container_target() - the container's address and port for a client
  * @nft, @route_nl:	open NETLINK_NETFILTER and NETLINK_ROUTE sockets of the host's namespace
- * @filter_kind:		the kind of the administrator's forward rules
+ * @is_filtered:	a forward rule of the administrator can drop packets
  * @ret:		also set with -EPERM
  *
  * Return: 0; -ENOENT if the port is not published for this client; -EACCES if conditions, an allow
- * list, an internal network or the network's option forbid it; -EPERM if only @filter_kind does; or
+ * list, an internal network or the network's option forbid it; -EPERM if only @is_filtered does; or
  * another errno.
  */
 int relay_find_container_target(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
-				enum forward_filter filter_kind, struct relay_target *ret);
+				bool is_filtered, struct relay_target *ret);
 
 /*
  * Whether the open connection of the outside client @c to @target may stay.  As with DNAT it outlives
@@ -55,6 +55,6 @@ int relay_find_container_target(struct nl *nft, struct nl *route_nl, const struc
  * above; or another errno.
  */
 int relay_check_connection(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
-			   enum forward_filter filter_kind, const struct relay_target *target);
+			   bool is_filtered, const struct relay_target *target);
 
 #endif

@@ -90,11 +90,6 @@ static const struct nft_rule relay_outside[] = {
 	{ "forced", "meta nfproto ipv4 meta l4proto . th dport @forced4 jump relayed_outside" },
 	{ "forced", "meta nfproto ipv6 meta l4proto . th dport @forced6 jump relayed_outside" },
 	{ "forced", AT_ADDRESS6("hostforced6") "relayed_outside" },
-	{ "no forward rule could drop IPv6",
-	  "meta l4proto != @filtered6 " AT_ADDRESS6("hostlenient6") "relayed_outside" },
-	{ "no forward rule could drop IPv6",
-	  "meta nfproto ipv6 meta l4proto != @filtered6 meta l4proto . th dport @lenient6 "
-	  "jump relayed_outside" },
 	{ 0 },
 };
 

@@ -23,7 +23,7 @@ is_closed() { [[ $(at b "$PY_DIR/addresses.py" "${2:-tcp}" $HOST6 "$1" 2) == not
 is_refused() { [[ $(at "$1" timeout 20 bash -c ": </dev/tcp/$2/$3" 2>&1) == *'Connection refused'* ]]; }
 is_filtered() { [[ $(on_host a nft list set inet heddle filtered) == *elements* ]]; }
 
-# check_modes CHAIN: the ports 8080, 8081 and 8082 are on networks that relay, with relay=force and with relay=off
+# check_modes CHAIN: the ports 8080, 8081 and 8082 are on networks with relay=auto, that always relay, and with relay=off
 check_modes() {
 	wait_for is_relayed 8080
 	wait_for is_relayed 8080 udp
@@ -49,7 +49,7 @@ check_modes() {
 	need_dockerd
 	host_start a b
 	docker_host a
-	for mode in '' force off; do
+	for mode in auto '' off; do
 		network_new a "net$n" --subnet "10.7.$n.0/24" ${mode:+-o "relay=$mode"}
 		run_on a "web$n" "net$n" -p "808$n:80" -p "808$n:80/udp"
 		track "web$n"
@@ -75,9 +75,12 @@ check_modes() {
 	is_refused a ::1 8084
 	on_host a iptables -I DOCKER-USER -s 198.51.100.7 -j DROP
 	wait_for is_filtered
-	is_relayed 8080
+	is_relayed 8081
 	is_refused b $HOST6 8083
 	is_refused b $HOST6 8084
+	# The step of NEWS.md
+	heddle a network update -o relay=auto net1
+	is_refused b $HOST6 8081
 	[[ $(heddle a why :8082) == 'It connects'*"IPv6 clients do not connect to $HOST6"*'heddle-ports does not relay'* ]]
 	# dockerd does not hold this port for IPv6, so a program of the host may.
 	on_host a busybox httpd -p "[$HOST6]:8085" -h /etc 3>&- 4>&-

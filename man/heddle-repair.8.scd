@@ -58,7 +58,7 @@ the restrictions that only the object *heddle* states. *heddle network update* (
 :  the firewall's *internal*, *ingressPolicy*, *unpublished*, *iccExcept* and *fastpath*, and its lists: *egress*, *ingress* and *allowMode*
 
 In a conflist that heddle did not create, *--watch* and *--automatic* only tighten the lists: they apply a new list, and an edit that
-does nothing but remove entries or add _except=_ entries. Any other edit of a list waits for *heddle repair*. A new container's start also
+only removes or narrows entries, or adds _except=_ entries. Any other edit of a list waits for *heddle repair*. A new container's start also
 applies the file's allow-lists to the whole bridge. To remove a list, delete its key and keep the *firewall*, even if it is then empty.
 
 A container keeps these until it is restarted: *ipam* with its routes, *tuning*, *linkLocal*, *names*, anti-spoofing, the backends, the bridge,

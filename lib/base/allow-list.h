@@ -112,6 +112,9 @@ bool allow_json_has_keywords(const json_t *rules);
 int allow_list_from_json(const json_t *rules, enum allow_direction direction,
 			 struct allow_list *ret, struct err *e);
 
+/* Whether @list is known to allow nothing that @bound refuses.  Neither may be "all". */
+bool allow_list_is_within(const struct allow_list *list, const struct allow_list *bound);
+
 /* Whether every name may be resolved: without a list, or with "dns" or an "internet" entry. */
 bool allow_list_resolves_all(const struct allow_list *list);
 

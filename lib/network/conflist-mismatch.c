@@ -272,41 +272,6 @@ static bool exempts_other_container(const char *key, const char *plugins_value,
 	return plugins_value && has_other_exemption(key, plugins_value, metadata_value ?: "");
 }
 
-/* Whether the entry @wide matches all that @narrow does.  Keywords are compared only by name. */
-static bool entry_covers(const struct allow_entry *wide, const struct allow_entry *narrow)
-{
-	if ((wide->protocol && wide->protocol != narrow->protocol) ||
-	    (wide->first_port &&
-	     (narrow->first_port < wide->first_port || narrow->last_port > wide->last_port)))
-		return false;
-	if (wide->kind != narrow->kind ||
-	    wide->allows_lan_addrs_of_name != narrow->allows_lan_addrs_of_name)
-		return wide->kind == ALLOW_ANY &&
-		       (narrow->kind == ALLOW_CIDR || narrow->kind == ALLOW_DEV);
-	if (wide->kind == ALLOW_CIDR || wide->kind == ALLOW_EXCEPT)
-		return wide->cidr.len <= narrow->cidr.len &&
-		       ip_net_contains(&wide->cidr, &narrow->cidr.addr);
-
-	return strcmp(wide->name, narrow->name) == 0 ||
-	       (wide->kind == ALLOW_NAME && allow_entry_matches_name(wide, narrow->name));
-}
-
-/* Whether @wide covers the exceptions of @narrow, or without @exceptions its other entries. */
-static bool list_covers(const struct allow_list *wide, const struct allow_list *narrow,
-			bool exceptions)
-{
-	for (size_t i = 0; i < narrow->count; i++) {
-		bool is_covered = (narrow->entries[i].kind == ALLOW_EXCEPT) != exceptions;
-
-		for (size_t k = 0; !is_covered && k < wide->count; k++)
-			is_covered = entry_covers(&wide->entries[k], &narrow->entries[i]);
-		if (!is_covered)
-			return false;
-	}
-
-	return true;
-}
-
 /* A plain ACL in place of a list counts as looser, because it cannot be compared. */
 static bool allows_more(const char *key, const char *plugins_value, const char *metadata_value)
 {
@@ -319,8 +284,7 @@ static bool allows_more(const char *key, const char *plugins_value, const char *
 	    allow_list_parse(plugins_value, get_direction(key), &actual_list, NULL) < 0)
 		return true;
 
-	return !list_covers(&declared_list, &actual_list, false) ||
-	       (actual_list.count > 0 && !list_covers(&actual_list, &declared_list, true));
+	return !allow_list_is_within(&actual_list, &declared_list);
 }
 
 static bool is_looser(const struct mismatch_rule *rule, const char *plugins_value,

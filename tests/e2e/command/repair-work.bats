@@ -31,7 +31,7 @@ attach() {
 
 # count CALLS TEXT ARGUMENT…: run heddle, and print how many of these system calls, also its plugins', have TEXT in their data
 count() {
-	in_ns host "${HEDDLE_IN[@]}" strace -f -xx -s 65536 -o "$TRACE" -e "trace=$1" "${HEDDLE_CMD[@]}" "${@:3}" >&2 || return
+	in_ns host "${HEDDLE_IN[@]}" strace -f -v -xx -s 65536 -o "$TRACE" -e "trace=$1" "${HEDDLE_CMD[@]}" "${@:3}" >&2 || return
 	grep -cF "$(printf %s "$2" | od -An -v -tx1 | tr -d '\n' | sed 's/ /\\x/g')" "$TRACE"
 }
 
@@ -65,6 +65,22 @@ stays_constant() {
 	in_ns host ip link add guest master "$(bridge_of web)" type veth peer name guest-peer
 	in_ns host ip link set guest alias bystander
 	stays_constant dumps
+}
+
+@test "a new CIDR in an egress list runs the plugin once, unless it changes the containers' DNS" {
+	outside_add
+	heddle_ok network update --allow-egress 192.0.2.1 web
+	attach web c3
+	cannot_reach c3 203.0.113.2
+	[[ $(count execve CNI_COMMAND=REPAIR network update --allow-egress-add 203.0.113.0/24 web) == 1 ]]
+	reaches c3 203.0.113.2
+	[[ $(count execve CNI_COMMAND=REPAIR network update --allow-egress-rm 203.0.113.0/24 web) == 1 ]]
+	cannot_reach c3 203.0.113.2
+	for change in {,dns,'dns,192.0.2.53:53/udp',a.example,'dev=wg0','dev=wg0,192.0.2.1:80'}; do
+		heddle_ok network update --allow-egress "${change:-none}" web
+		heddle_ok repair --dry-run
+		[[ $out == 'nothing to repair'* ]] || fail "$change: $out"
+	done
 }
 
 @test "a CHECK with an allow-list does not dump the host's links" {

@@ -25,6 +25,7 @@ static const struct plugin_variable {
 	{ "HEDDLE_PORTS_ONLY", offsetof(struct plugin_env, repairs_only_ports), false },
 	{ "HEDDLE_PORTS_RESERVED", offsetof(struct plugin_env, ports_reserved_by_dockerd), false },
 	{ "HEDDLE_BRIDGE_CHECKED", offsetof(struct plugin_env, caller_checked_allow_lists), false },
+	{ "HEDDLE_KEEP_CLOSED", offsetof(struct plugin_env, keeps_bridge_closed), false },
 	{ "HEDDLE_KEEP_ROUND_ROBIN", offsetof(struct plugin_env, fixed_ip_keeps_round_robin),
 	  false },
 	{ "HEDDLE_INSIDE", offsetof(struct plugin_env, ifname_given_by_dockerd), true },

@@ -59,6 +59,9 @@ struct plugin_env {
 	 */
 	bool caller_checked_allow_lists;
 
+	/* HEDDLE_KEEP_CLOSED: REPAIR leaves out what reopens a bridge after a flush: its lists and its mark. */
+	bool keeps_bridge_closed;
+
 	/*
 	 * HEDDLE_KEEP_ROUND_ROBIN: host-local does not continue its round robin after a requested
 	 * address.  Upstream's does, and so gives the next fixed address to another container.

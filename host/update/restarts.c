@@ -9,6 +9,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/text.h"
+#include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/ip-range.h"
 #include "lib/network/update.h"
@@ -92,8 +93,14 @@ int update_list_restarts(const struct host_conf *host_conf, const struct network
 			 json_t *rows, struct err *e)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
-	int r = cache_load_attachments(host_conf, net->name, NULL, &c, e);
+	size_t n_of_egress_list = 0;
+	int r = 0;
 
+	for (size_t i = 0; i < changes->count; i++)
+		n_of_egress_list += changes->items[i].kind == CHANGE_OPTION &&
+			      strcmp(changes->items[i].name, OPTION_ALLOW_EGRESS) == 0;
+	if (n_of_egress_list < changes->count)
+		r = cache_load_attachments(host_conf, net->name, NULL, &c, e);
 	for (const struct cache_entry *entry = c.entries; r == 0 && entry < c.entries + c.count;
 	     entry++) {
 		char why[256] = "";

@@ -98,7 +98,7 @@ int update_list_restarts(const struct host_conf *host_conf, const struct network
 
 	for (size_t i = 0; i < changes->count; i++)
 		n_of_egress_list += changes->items[i].kind == CHANGE_OPTION &&
-			      strcmp(changes->items[i].name, OPTION_ALLOW_EGRESS) == 0;
+				    strcmp(changes->items[i].name, OPTION_ALLOW_EGRESS) == 0;
 	if (n_of_egress_list < changes->count)
 		r = cache_load_attachments(host_conf, net->name, NULL, &c, e);
 	for (const struct cache_entry *entry = c.entries; r == 0 && entry < c.entries + c.count;

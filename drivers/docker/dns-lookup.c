@@ -591,6 +591,24 @@ static bool respond_to_remote_link(struct lookup *l, const struct request *rq)
 	return false;
 }
 
+/* Whether the response to @rq has the VIP of a service. */
+static bool has_vip(const struct lookup *l, const struct request *rq)
+{
+	struct ip_addr ip;
+
+	if (dns_parse_first_address(rq->response, *rq->response_len, &rq->query, &ip) <= 0)
+		return false;
+	for (size_t i = 0; i < l->n_zones; i++) {
+		const struct zone_entry *entry =
+			zone_find_entry(&l->zones[i], NAMES_IP, &ip, &(size_t){ 0 });
+
+		if (entry && entry->is_service)
+			return true;
+	}
+
+	return false;
+}
+
 static struct lookup_verdict look_up_name(struct lookup *l, const struct request *rq)
 {
 	AUTO_FREE struct ranked_zone *zones = xcalloc(l->n_zones + 1, sizeof(*zones));
@@ -608,8 +626,8 @@ static struct lookup_verdict look_up_name(struct lookup *l, const struct request
 		if (result != LOOKUP_FOUND)
 			return (struct lookup_verdict){ .result = result };
 	}
-	/* Docker's resolver would forward the name. */
-	if (host_names_is_in_domain(rq->query.name))
+	/* Docker's resolver would forward the name, or answer with the service's local tasks. */
+	if (host_names_is_in_domain(rq->query.name) || (position == SIZE_MAX && has_vip(l, rq)))
 		return (struct lookup_verdict){ .result = LOOKUP_FOUND };
 
 	return judge_found_name(l, &rq->query, position);

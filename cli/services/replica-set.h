@@ -46,6 +46,7 @@ struct replica_set {
 	/* the tasks, running or not, with @service's command and network */
 	json_t *up_to_date_tasks;
 	json_t *outdated_running_tasks; /* the other running ones */
+	bool keeps_image;		/* replica_engine_follow_tag() has not asked a registry */
 };
 
 /**

@@ -181,6 +181,47 @@ static void a_pull_has_the_image_and_the_registry_options_of_run(void **state)
 	}
 }
 
+static void only_the_image_of_a_registry_is_pulled_again(void **)
+{
+	static const struct {
+		const char *command, *tag, *digest, *identity;
+		bool is_pulled;
+	} rows[] = {
+		/* Docker's classic store: pulled or pushed, built, and built for another registry */
+		{ "docker run shop/app", "shop/app:latest", "shop/app@sha256:2", "{}", true },
+		{ "docker run shop/app:2", "shop/app:2", "", "{}", false },
+		{ "docker run shop/app", "shop/app:latest", "a.example/shop/app@sha256:2", "{}",
+		  false },
+		{ "docker run shop/app", "shop/app:latest", "shop/apple@sha256:2", "{}", false },
+		/* containerd's store */
+		{ "docker run shop/app", "shop/app:latest", "shop/app@sha256:1", "{}", false },
+		{ "docker run shop/app", "shop/app:latest", "shop/app@sha256:1",
+		  "{\"Pull\": [{\"Repository\": \"docker.io/shop/app\"}]}", true },
+		{ "docker run shop/app", "shop/app:latest", "shop/app@sha256:1",
+		  "{\"Pull\": [{\"Repository\": \"docker.io/library/base\"}]}", false },
+		{ "podman run shop/app", "docker.io/shop/app:latest", "docker.io/shop/app@sha256:2",
+		  "{}", true },
+		{ "podman run shop/app", "localhost/shop/app:latest", "localhost/shop/app@sha256:2",
+		  "{}", false },
+		{ "podman run localhost/app", "localhost/app:latest", "localhost/app@sha256:2",
+		  "{}", false },
+		{ "docker run --pull never shop/app", "shop/app:latest", "shop/app@sha256:2", "{}",
+		  false },
+		{ "docker run app", "app:latest", "app@sha256:2", "{}", false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		AUTO_JSON json_t *command = split_command(rows[i].command);
+		AUTO_JSON json_t *local = json_pack("{s:s, s:[s], s:[s], s:o}", "Id", "sha256:1",
+						    "RepoTags", rows[i].tag, "RepoDigests",
+						    rows[i].digest, "Identity",
+						    json_loads(rows[i].identity, 0, nullptr));
+
+		if (replica_image_is_from_registry(command, local) != rows[i].is_pulled)
+			fail_msg("row %zu", i);
+	}
+}
+
 static void the_cause_is_found_among_the_lines_of_an_engine(void **state)
 {
 	static const char *const rows[][2] = {
@@ -258,6 +299,7 @@ int main(void)
 		cmocka_unit_test(resources_that_two_tasks_cannot_share_are_found),
 		cmocka_unit_test(the_replica_list_is_split_into_running_and_exited),
 		cmocka_unit_test(a_pull_has_the_image_and_the_registry_options_of_run),
+		cmocka_unit_test(only_the_image_of_a_registry_is_pulled_again),
 		cmocka_unit_test(the_cause_is_found_among_the_lines_of_an_engine),
 		cmocka_unit_test(a_failed_save_leaves_no_file_behind),
 		cmocka_unit_test(an_id_or_name_that_is_a_path_or_an_option_is_refused),

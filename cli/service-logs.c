@@ -122,13 +122,15 @@ static int add_other_hosts(const struct host_conf *host_conf, const json_t *serv
 	(void)json_array_extend(words, readers->options);
 	json_array_foreach(hosts, i, host) {
 		json_t *command = NULL;
+		struct err e = { 0 };
 
-		if (is_for_all_hosts && json_is_true(json_object_get(host, "alive")) &&
-		    service_hosts_build_command(host_conf, host, words, &command, NULL) == 0)
+		if (!is_for_all_hosts || !json_is_true(json_object_get(host, "alive")))
+			(void)json_array_append(left_out, host);
+		else if (service_hosts_build_command(host_conf, host, words, &command, &e) < 0)
+			return command_error(&e);
+		else
 			(void)json_object_set_new(readers->command_by_host, json_text(host, "name"),
 						  command);
-		else
-			(void)json_array_append(left_out, host);
 	}
 	if (json_array_size(left_out) == 0)
 		return COMMAND_OK;
@@ -141,7 +143,7 @@ static int add_other_hosts(const struct host_conf *host_conf, const json_t *serv
 }
 
 /* @self: this host's name; NULL if another host adds it.  Return: whether all have succeeded. */
-static bool run_readers(const struct log_readers *readers, const char *self)
+static bool run_readers(const struct log_readers *readers, const json_t *service, const char *self)
 {
 	AUTO_FREE struct prefixed_program *programs =
 		xcalloc(json_object_size(readers->command_by_task) +
@@ -154,7 +156,10 @@ static bool run_readers(const struct log_readers *readers, const char *self)
 	json_object_foreach(readers->command_by_task, name, command)
 		programs[n++] = (struct prefixed_program){ command, .task = name, .host = self };
 	json_object_foreach(readers->command_by_host, name, command)
-		programs[n++] = (struct prefixed_program){ command, .host = name };
+		programs[n++] = (struct prefixed_program){
+			command, .host = name,
+			.must_confirm = service_hosts_can_confirm(service, name)
+		};
 	prefixed_output_run(programs, n);
 	while (n > 0 && !programs[n - 1].has_failed)
 		n--;
@@ -215,5 +220,5 @@ int command_service_logs(const struct host_conf *host_conf, struct command_line 
 		status = COMMAND_FAILED;
 	self = hosts.expected_node ? NULL : json_text(service_hosts_find_self(service), "name");
 
-	return run_readers(&readers, self) ? status : COMMAND_FAILED;
+	return run_readers(&readers, service, self) ? status : COMMAND_FAILED;
 }

@@ -80,7 +80,7 @@ status is 1, but the service exists.
 
 *--endpoint-mode* *vip*|*dnsrr*
 	With *vip*, the default, the name resolves to the VIP. With *dnsrr* it resolves to the addresses of all tasks, starting with a random one.
-	Like _tasks.NAME_, it omits those that have never passed their health check, so a check must not depend on finding peers by these names.
+	Like _tasks.NAME_, it omits those that have never passed their health check, except for the service's own tasks, which see each other whatever their health.
 
 *--affinity*
 	Send all connections from one client to the same task, as long as the set of tasks does not change.
@@ -244,7 +244,8 @@ _COMMAND_, and the image that its tag names now, are not replaced without *--for
 	Replace the image in the saved command, and print the old and the new one, except with *--json*. The command's options, arguments and directory stay.
 
 	heddle first pulls _IMAGE_ if it is missing, or if its name has a tag and a registry other than _localhost_; a failed pull fails the update.
-	It does not pull a name such as _app:2_ again, which may be a local build's, unless the saved command has *--pull always* or *newer*.
+	It pulls _OWNER/NAME_ again if the engine shows that its copy is from a registry, which Docker's containerd image store does only from API version 1.53.
+	Otherwise it keeps the image, which may be a local build, and says so. That also holds for a name such as _app:2_, unless the saved command has *--pull always* or *newer*.
 
 *--this-host*
 	Replace only this host's tasks. Such updates can run on all hosts at once, if they change no setting. On a host without tasks, only the
@@ -270,15 +271,16 @@ _COMMAND_, and the image that its tag names now, are not replaced without *--for
 # ALL HOSTS
 
 With *--all-hosts*, *service update*, *rm* and *logs* also run heddle on the service's other hosts, through your own *ssh*, with its config and
-host keys. It connects to each node's name, with all forwarding off, and uses *sudo -n* unless it logs in as root.
+host keys. It connects to each node's name, with all forwarding off, and uses *sudo -n* unless it logs in as root. It gives up on a host
+that is silent for a minute. An argument that a shell would need in quotes is refused, so write a time as _2027-01-09T10:00:00_.
 
 *update* takes *--image* or *--force*, and each host uses its own saved command. That runs in the login's environment, so *--env* _KEY_ without a
-value does not get yours. Containers that heddle has not started stay as they are. Nothing changes until every live host has answered and has the image.
+value does not get yours. Containers that heddle has not started stay as they are; if a task ends with another image than *--image*, the exit status is 1. Nothing changes until every live host has answered and has the image.
 The hosts are then updated one at a time, this one first, and the first failure stops the rest. If you interrupt the command,
 the current remote host finishes its update. A dead host is left out and named, and the exit status is 1.
 Each host's *heddle-repair.service* reports its saved commands.
 
-*rm* always removes the service. It names the hosts on which tasks that heddle has started remain, and with *--all-hosts* then exits with 1.
+*rm* removes the service last, even if a host has failed; after an interrupt, repeat it. It names the hosts on which tasks that heddle has started remain, and with *--all-hosts* then exits with 1.
 
 *HEDDLE_SSH*
 	This variable replaces the command *ssh*, and is read by a shell. sudo clears it, so to use your own keys under sudo, run

@@ -5,17 +5,21 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/services/replica-command.h"
+#include "cli/services/service-hosts.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 
+constexpr size_t REPORTED_NAME_MAX = 159; /* netd cuts a longer name of an image */
+
 /* Return: the name without what Podman adds to it and Docker does not, for free(). */
-static char *shorten_name(const json_t *image)
+static char *shorten_name(const char *name)
 {
 	static const char *const prefixes[] = { "localhost/", "docker.io/", "library/" };
-	const char *name = json_text(image, "name"), *tag = strrchr(name, ':');
+	const char *tag = strrchr(name, ':');
 
 	for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++)
 		if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0)
@@ -40,7 +44,8 @@ bool mixed_images_describe(const json_t *service, enum cause *cause, char ret[MI
 	*cause = CAUSE_IMAGE_IDS_DIFFER;
 	json_array_foreach(images, i, image) {
 		const json_t *previous = json_array_get(images, i > 0 ? i - 1 : 0);
-		AUTO_FREE char *name = shorten_name(image), *previous_name = shorten_name(previous);
+		AUTO_FREE char *name = shorten_name(json_text(image, "name"));
+		AUTO_FREE char *previous_name = shorten_name(json_text(previous, "name"));
 
 		text_append(ret, MIXED_IMAGES_TEXT, ", ", "%s (%s) on %s", name,
 			    json_text(image, "id"), json_text(image, "node"));
@@ -52,6 +57,54 @@ bool mixed_images_describe(const json_t *service, enum cause *cause, char ret[MI
 	}
 
 	return differ;
+}
+
+/* An engine may put a registry before the name, and drops the tag beside a digest. */
+static bool is_called(const json_t *image, const char *wanted)
+{
+	AUTO_FREE char *name = shorten_name(json_text(image, "name")), *end = shorten_name(wanted);
+	const char *digest = strchr(end, '@'), *id = json_text(image, "id");
+	const size_t len = strlen(name), end_len = strlen(end);
+
+	if (strncmp(end, "sha256:", strlen("sha256:")) == 0 ||
+	    (*id && strncmp(end, id, strlen(id)) == 0))
+		return true;
+	if (strlen(json_text(image, "name")) == REPORTED_NAME_MAX)
+		return strncmp(name, end, len) == 0;
+	if (digest)
+		return !strchr(name, '@') || strcmp(strchr(name, '@'), digest) == 0;
+
+	return len >= end_len && strcmp(name + len - end_len, end) == 0 &&
+	       (len == end_len || name[len - end_len - 1] == '/');
+}
+
+static bool is_updated(const json_t *service, const json_t *image, const char *wanted)
+{
+	return is_called(image, wanted) &&
+	       (!replica_image_has_only_owner(wanted) ||
+		service_hosts_can_confirm(service, json_text(image, "node")));
+}
+
+bool mixed_images_list_others(const json_t *service, const char *wanted,
+			      char ret[MIXED_IMAGES_TEXT])
+{
+	const json_t *images = json_object_get(service, "images"), *image, *other;
+	size_t i, k;
+
+	*ret = '\0';
+	json_array_foreach(images, i, image) {
+		bool has_wanted_id = false;
+
+		json_array_foreach(images, k, other)
+			has_wanted_id |= has_same(image, other, "id") &&
+					 is_updated(service, other, wanted);
+		if (!has_wanted_id)
+			text_append(ret, MIXED_IMAGES_TEXT, ", ", "%s (%s) on %s",
+				    json_text(image, "name"), json_text(image, "id"),
+				    json_text(image, "node"));
+	}
+
+	return *ret;
 }
 
 void mixed_images_print_note(const json_t *service)

@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/services/deferred-interrupt.h"
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
@@ -23,7 +24,7 @@
 
 /* A program's standard output or error. */
 struct stream {
-	const struct prefixed_program *program;
+	struct prefixed_program *program;
 	FILE *to;
 	size_t len;
 	char unfinished_line[LINE_SIZE];
@@ -48,6 +49,11 @@ static void print_line(const struct stream *s, const char *line, size_t len)
 
 	if (len > 0 && line[len - 1] == '\r')
 		len--;
+	if (s->program->must_confirm && len == strlen(PREFIXED_OUTPUT_CONFIRMATION) &&
+	    memcmp(line, PREFIXED_OUTPUT_CONFIRMATION, len) == 0) {
+		s->program->must_confirm = false;
+		return;
+	}
 	if (task) {
 		print_escaped(s->to, task, strlen(task));
 		fprintf(s->to, "%s%s | ", host ? "@" : "", host ?: "");
@@ -150,7 +156,7 @@ void prefixed_output_run(struct prefixed_program *programs, size_t n)
 	}
 	/* Without events, poll() reports only that the reader has gone, as when ssh has ended. */
 	reader->fd = STDOUT_FILENO;
-	while (n_open > 0 && !reader->revents) {
+	while (n_open > 0 && !reader->revents && !interrupt_get_signal()) {
 		if (poll(fds, 2 * n + 1, -1) < 0 && errno != EINTR)
 			break;
 		for (size_t i = 0; i < 2 * n; i++)
@@ -168,6 +174,10 @@ void prefixed_output_run(struct prefixed_program *programs, size_t n)
 			(void)kill(pids[i], SIGTERM);
 		if (pids[i] > 0)
 			(void)waitpid(pids[i], &status, 0);
-		programs[i].has_failed = status != 0;
+		if (status == 0 && programs[i].must_confirm)
+			notice_warn("ssh to %s has ended without running heddle: check the login's "
+				    "shell scripts and forced command",
+				    programs[i].host);
+		programs[i].has_failed = status != 0 || programs[i].must_confirm;
 	}
 }

@@ -14,15 +14,19 @@
 #include <jansson.h>
 #include <stddef.h>
 
+/* The last line of another host's heddle.  A login script can end with 0 before it runs the command. */
+#define PREFIXED_OUTPUT_CONFIRMATION "heddle has ended"
+
 struct prefixed_program {
 	const json_t *command; /* an array of strings */
 	const char *task;      /* whose log it prints; NULL: it runs heddle on another host */
 	const char *host;      /* NULL: another host's heddle reads the output, and adds the name */
-	bool has_failed;       /* the result */
+	bool must_confirm; /* it fails without PREFIXED_OUTPUT_CONFIRMATION, which clears this */
+	bool has_failed;   /* the result */
 };
 
 /*
- * Run @n @programs without input, until all have exited or stdout is closed.  Their standard
+ * Run @n @programs without input, until all have exited, stdout is closed or an interrupt is noted.  Their standard
  * output and error stay apart.  They get SIGTERM if this process ends.
  */
 void prefixed_output_run(struct prefixed_program *programs, size_t n);

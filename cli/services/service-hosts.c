@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/services/deferred-interrupt.h"
 #include "cli/services/prefixed-output.h"
 #include "host/base/netd-request.h"
 #include "lib/base/cleanup.h"
@@ -16,14 +17,18 @@
 #include "lib/base/shell-word.h"
 #include "lib/cni/cni.h"
 
-#define SSH_VARIABLE "HEDDLE_SSH"
-#define NODE_OPTION  "expect-node"
+#define SSH_VARIABLE   "HEDDLE_SSH"
+#define NODE_OPTION    "expect-node"
+#define CONFIRM_OPTION "confirm"
 
 /*
  * No terminal, and no forwarding of the agent, X11, Kerberos credentials, ports or a tunnel.  ssh
- * would refuse a command while its config has a RemoteCommand.
+ * would refuse a command while its config has a RemoteCommand.  Without the timeouts, a host that
+ * dies would hold the service's lock until TCP's keepalive, for two hours.
  */
-#define SSH_OPTIONS "-T -a -x -k -o ClearAllForwardings=yes -o Tunnel=no -o RemoteCommand=none"
+#define SSH_OPTIONS                                                                                \
+	"-T -a -x -k -o ClearAllForwardings=yes -o Tunnel=no -o RemoteCommand=none "               \
+	"-o ConnectTimeout=30 -o ServerAliveInterval=15 -o ServerAliveCountMax=3"
 
 /* The login shell need not be a POSIX shell. */
 #define AS_ROOT "sh -c '[ \"$(id -u)\" = 0 ] || set -- sudo -n \"$@\"; exec \"$@\"' sh"
@@ -40,10 +45,21 @@ static int parse_host_option(const struct command_option *o, const char *text, s
 	return 0;
 }
 
+static void print_confirmation(void)
+{
+	fputs(PREFIXED_OUTPUT_CONFIRMATION "\n", stderr);
+}
+
+static int parse_confirm_option(const struct command_option *, const char *, struct err *)
+{
+	return atexit(print_confirmation);
+}
+
 const struct command_option service_hosts_options[] = {
 	{ "all-hosts", 0, NULL, "Also run on its other hosts, through ssh",
 	  .parse = parse_host_option },
 	{ NODE_OPTION, 0, "CLUSTER:NODE", .parse = parse_host_option },
+	{ CONFIRM_OPTION, 0, nullptr, .parse = parse_confirm_option },
 	{ 0 },
 };
 
@@ -141,24 +157,50 @@ char *service_hosts_list_names(const json_t *service, unsigned int filter)
 	return service_hosts_join_names(hosts);
 }
 
-/* Return: the text for the remote shell, for free(). */
-static char *format_remote_line(const json_t *words, const char *identity)
+/* Shells differ in their quoting, so only words that need none may reach the remote one. */
+static int check_words(const json_t *words, struct err *e)
 {
-	AUTO_JSON json_t *all = json_deep_copy(words);
+	for (size_t i = 0; i < json_array_size(words); i++) {
+		const char *word = json_string_value(json_array_get(words, i));
+
+		if (!shell_word_is_plain(word)) {
+			const int r = err_msg(e, EINVAL,
+					      "cannot pass \"%s\" to another host's shell", word);
+
+			return err_advise(e, r, ": ", "use only letters, digits and @%%_+=:,./-");
+		}
+	}
+
+	return 0;
+}
+
+/* Return: the text for the remote shell, for free(). */
+static char *format_remote_line(const json_t *words, const char *identity, bool confirms)
+{
 	char *text = NULL;
 	size_t len;
 	FILE *out = xcheck_alloc(open_memstream(&text, &len));
 
-	(void)json_array_insert_new(all, 1, json_sprintf("--" NODE_OPTION "=%s", identity));
-	fputs(AS_ROOT " heddle service", out);
-	for (size_t i = 0; i < json_array_size(all); i++) {
-		AUTO_FREE char *word = shell_word_quote(json_string_value(json_array_get(all, i)));
-
-		fprintf(out, " %s", word);
-	}
+	fprintf(out, "%s heddle service %s --" NODE_OPTION "=%s%s", AS_ROOT,
+		json_string_value(json_array_get(words, 0)), identity,
+		confirms ? " --" CONFIRM_OPTION : "");
+	for (size_t i = 1; i < json_array_size(words); i++)
+		fprintf(out, " %s", json_string_value(json_array_get(words, i)));
 	fclose(out);
 
 	return text;
+}
+
+bool service_hosts_can_confirm(const json_t *service, const char *name)
+{
+	const json_t *host;
+	size_t i;
+
+	json_array_foreach(json_object_get(service, "hosts"), i, host)
+		if (strcmp(json_text(host, "name"), name) == 0)
+			return has_flag(host, "confirms");
+
+	return false;
 }
 
 int service_hosts_build_command(const struct host_conf *host_conf, const json_t *host,
@@ -172,10 +214,12 @@ int service_hosts_build_command(const struct host_conf *host_conf, const json_t 
 	int r = cni_validate_id(name, "the node's name", CNI_E_CONFIG, e);
 
 	if (r == 0)
+		r = check_words(words, e);
+	if (r == 0)
 		r = format_identity(host_conf, json_text(host, "id"), &identity, e);
 	if (r < 0)
 		return r;
-	line = format_remote_line(words, identity);
+	line = format_remote_line(words, identity, has_flag(host, "confirms"));
 	*ret = json_pack("[s, s, o, s, s, s, s]", "sh", "-c", json_string_nocheck(script), "sh",
 			 "--", name, line);
 
@@ -184,16 +228,21 @@ int service_hosts_build_command(const struct host_conf *host_conf, const json_t 
 
 bool service_hosts_run(const struct host_conf *host_conf, const json_t *host, const json_t *words)
 {
-	struct prefixed_program program = { .host = json_text(host, "name") };
+	struct prefixed_program program = { .host = json_text(host, "name"),
+					    .must_confirm = has_flag(host, "confirms") };
 	AUTO_JSON json_t *command = NULL;
 	struct err e = { 0 };
 
+	if (interrupt_get_signal())
+		return false;
 	if (service_hosts_build_command(host_conf, host, words, &command, &e) < 0) {
 		(void)command_error(&e);
 		return false;
 	}
 	program.command = command;
+	interrupt_defer(true);
 	prefixed_output_run(&program, 1);
+	interrupt_defer(false);
 
 	return !program.has_failed;
 }

@@ -25,7 +25,7 @@ struct host_choice {
 		*expected_node; /* set if this is the remote part of another host's --all-hosts */
 };
 
-/* --all-hosts, and the hidden option that carries @expected_node. */
+/* --all-hosts, and the hidden options that carry @expected_node and ask for a last line. */
 extern const struct command_option service_hosts_options[];
 
 /* Return: 0; -EINVAL if @choice expects another node or cluster; as netd_request_send(). */
@@ -51,17 +51,23 @@ char *service_hosts_join_names(const json_t *hosts);
 /* The same for the result of service_hosts_select().  Return: NULL if there is no such host. */
 char *service_hosts_list_names(const json_t *service, unsigned int filter);
 
+/* Whether the host @name of @service has FEATURE_CONFIRMS_COMMANDS. */
+bool service_hosts_can_confirm(const json_t *service, const char *name);
+
 /**
  * service_hosts_build_command() - build the command that runs `heddle service` on another host
  * @words:	the subcommand, its options, "--" and its arguments
  * @ret:	owned by the caller
  *
- * Return: 0; -EINVAL if the host's name is no host name; as netd_request_send().
+ * Return: 0; -EINVAL if the host's name is no host name, or a word needs quotes; as netd_request_send().
  */
 int service_hosts_build_command(const struct host_conf *host_conf, const json_t *host,
 				const json_t *words, json_t **ret, struct err *e);
 
-/* Run that command, and print its output and any error.  Return: whether it has succeeded. */
+/*
+ * Run that command, and print its output and any error.  After an interrupt (deferred-interrupt.h), this and
+ * all later calls fail.  Return: whether it has succeeded.
+ */
 bool service_hosts_run(const struct host_conf *host_conf, const json_t *host, const json_t *words);
 
 #endif

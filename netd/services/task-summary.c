@@ -4,6 +4,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
+#include "lib/network/feature-bits.h"
 #include "netd/model/id-format.h"
 #include "netd/services/private.h"
 #include "overlay/members/member-profile.h"
@@ -24,9 +25,11 @@ static json_t *host_to_json(const struct service *s, const struct member *m,
 	if (n == 0 && !has_command)
 		return NULL;
 
-	return json_pack("{s:s, s:s, s:b, s:b, s:b, s:i}", "id", node_id_text(node, id), "name",
-			 m->profile->name, "self", cluster_is_local_node(s->svcs->cluster, node),
-			 "alive", m->state <= MEMBER_SUSPECT, "command", has_command, "tasks", n);
+	return json_pack("{s:s, s:s, s:b, s:b, s:b, s:b, s:i}", "id", node_id_text(node, id),
+			 "name", m->profile->name, "self",
+			 cluster_is_local_node(s->svcs->cluster, node), "alive",
+			 m->state <= MEMBER_SUSPECT, "command", has_command, "confirms",
+			 (m->profile->features & FEATURE_CONFIRMS_COMMANDS) != 0, "tasks", n);
 }
 
 json_t *task_summary_list_hosts(const struct service *s)

@@ -46,6 +46,7 @@ versions_are() {
 	[[ $(on_host a sh -c 'for i in $(seq 30); do timeout 20 busybox wget -q -Y off -O - http://127.0.0.1:8080/; done' | sort -u | xargs) == "$1" ]]
 }
 has_tasks() { [[ $(service "$1" ps --format '{{.Node}}' shop | sort | xargs) == "$2" ]]; }
+has_image() { [[ $(service "$1" ps --format '{{.Image}}' shop) == *"$2"* ]]; }
 start_on() {
 	local host
 	service a create -d --network web -p 8080:80 shop
@@ -65,6 +66,7 @@ start_on() {
 	ssh_leads_to b a
 	fails_with 'b: heddle: ssh has reached another machine' service a update --all-hosts --label-add new=1 --image app:2 shop
 	ssh_leads_to b b
+	HEDDLE_SSH=true fails_with 'ssh to b has ended without running heddle' heddle a service update --all-hosts --image app:2 shop
 	docker a tag app:2 app:only-a
 	service b scale -d shop=1 -- docker run --pull never app:1 "${SERVER[@]}"
 	fails_with 'no host has changed' service a update --all-hosts --image app:only-a shop
@@ -81,9 +83,17 @@ start_on() {
 	[[ $status == 0 && $(sort <<<"$out" | cut -f 1 | xargs) == 'shop.2@a | version shop.2@b | version' ]] || fail "$out $errout"
 	# The reader's end also ends the programs that follow.
 	[[ $(service a logs --all-hosts -ft shop 2>&1 | head -n 4 | grep -c ' | 20.*Z ') == 4 ]]
-	fails_with 'touch /run/made' service a logs --all-hosts --since "'; touch /run/made; '" shop
+	fails_with 'use only letters, digits' service a logs --all-hosts --since "'; touch /run/made; '" shop
 	on_host b test ! -e /run/made
 
+	# A task that heddle has not started keeps its image.
+	docker b run -d --name canary --network web --network-alias shop --stop-signal KILL app:1 "${SERVER[@]}"
+	wait_for has_image a app:1
+	fails_with 'another image than the new app:2: app:1 (' service a update --all-hosts -t 1 --image app:2 shop
+	docker b rm -f canary
+
+	# This ssh interrupts heddle, and then stalls.
+	HEDDLE_SSH='sh -c "kill -TERM $PPID; exec sleep 300"' fails_with 'it may still run here and on b; repeat' heddle a service rm --all-hosts shop
 	service a rm --all-hosts shop
 	[[ -z $(docker a ps -aq && docker b ps -aq) ]]
 }
@@ -109,9 +119,12 @@ start_on() {
 }
 
 @test "updates with --this-host run in parallel, and do not stop first by themselves" {
-	local update
+	local update vip
 	docker_cluster a b
 	start_on a b
+	# A new container's first lookup gets the VIP, though Docker knows a local task by that name.
+	vip=$(service a inspect -f '{{range .Endpoint.VirtualIPs}}{{.Addr}}{{end}}' shop)
+	for _ in 1 2; do [[ $(docker a run --rm --network web bb busybox nslookup -type=a shop.) == *"Address: ${vip%/*}"* ]]; done
 	fails_with 'one host at a time with --order stop-first' service a update --this-host shop -- docker run -v data:/data app:2
 	service a update --this-host -t 1 --image app:2 shop &
 	update=$!

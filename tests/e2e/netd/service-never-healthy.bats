@@ -11,7 +11,9 @@ setup() { hosts_setup; }
 teardown() { hosts_teardown; }
 
 answers() { [[ $(on_host "$1" socat -T 30 - TCP:127.0.0.1:8080,connect-timeout=30 </dev/null) == one ]]; }
-tasks_resolve_to() { [[ $(in_container "$1" "$2" "$PY_DIR/dns.py" lookup tasks.db A) == "NOERROR${3:+ $3}" ]]; }
+tasks_resolve_to() {
+	[[ $(in_container "$1" "$2" "$PY_DIR/dns.py" lookup tasks.db A | xargs -n 1 | sort) == "$(xargs -n 1 <<<"NOERROR ${*:3}" | sort)" ]]
+}
 has_task() { [[ $(netd_metric "$1" "heddle_netd_tasks{service=\"db\",state=\"$2\"}") == 1 ]]; }
 
 @test "a task that has never passed its check gets no clients; one that has served outlasts a wrong check" {
@@ -28,7 +30,11 @@ has_task() { [[ $(netd_metric "$1" "heddle_netd_tasks{service=\"db\",state=\"$2\
 	not answers a
 	not answers b
 	not has_task b running
-	wait_for tasks_resolve_to a one ''
+	# A task needs its siblings for a quorum.
+	container_attach b two --network web --alias db
+	wait_for tasks_resolve_to b two "$(container_address a one 4)" "$(container_address b two 4)"
+	heddle b detach two
+	wait_for has_task b unhealthy
 	wait_for tasks_resolve_to b client ''
 	[[ $(heddle b why 127.0.0.1:8080) == *'none of its tasks has passed its health check'* ]]
 	netd_kill a

@@ -73,7 +73,7 @@ Options marked with + may be repeated. Boolean options accept a value, as in *--
 	"Entries" in _/usr/share/doc/heddle/allow-lists.md_ has the syntax.
 
 *--allow-ingress* _LIST_
-	Allow only these clients to connect, besides this host and the network's containers. The allow-list opens no unpublished port.
+	Allow only these clients to connect, besides this host and the network's containers. The allow-list opens no unpublished port, except on an overlay with *ip-masq=false*.
 	With *none*, published ports still answer this host.
 
 *--attachable*

@@ -102,7 +102,7 @@ restart_netd_with() {
 	settle a b
 }
 
-@test "guests behind a bridge, a veth or a masqueraded VPN reach only published ports, and only a VPN gets in by the ingress list" {
+@test "guests behind a bridge, a veth or a masqueraded VPN reach only published ports, also if the ingress list names them" {
 	local guest
 	[[ -c /dev/net/tun ]] || skip "kernel: no /dev/net/tun"
 	start_hosts
@@ -119,11 +119,15 @@ restart_netd_with() {
 	misses_db peer
 
 	update_unwatched a --allow-ingress 192.168.11.2,192.168.12.2 shop
-	wait_for connects peer "${DB[0]}" 80
-	[[ $(count_answers peer 80 "${DB[1]}") == 0 ]]
+	wait_for connects peer "${DB[0]}" 81
+	misses_db peer
 	misses_db vm
-	update_unwatched a --allow-ingress all shop
-	wait_for misses_db peer
+	capture heddle a why --json 192.168.11.2 "${DB[0]}:80"
+	assert_json '.causeId == "GUEST_OF_OVERLAY"'
+
+	# The step of NEWS.md
+	on_host a nft add rule inet heddle admin iifname tun0 ip daddr 10.20.0.0/24 tcp dport 80 accept
+	connects peer "${DB[0]}" 80
 }
 
 @test "netd closes the overlay to guests again after a flush, also if its only container has no firewall entry" {

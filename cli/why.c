@@ -18,6 +18,7 @@
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
 #include "host/why/dns.h"
+#include "host/why/dropping-rule.h"
 #include "host/why/external-client.h"
 #include "host/why/host-port.h"
 #include "host/why/kubernetes-pod-query.h"
@@ -217,6 +218,7 @@ static void diagnose_connection(struct why *w, bool connect)
 	diagnose_host_port_over_ipv6(w);
 	note_published_port(w);
 	note_filtered_broadcasts(w);
+	note_unmarked_port(w);
 }
 
 /* ---- without root ---------------------------------------------------------- */

@@ -26,7 +26,7 @@ A masqueraded network on the bridge home0, which assigns addresses from the uppe
         "ipRange": "10.33.1.128/25"
       }
     },
-    { "type": "firewall", "ingressPolicy": "same-bridge" }
+    { "type": "firewall", "ingressPolicy": "same-bridge", "unpublished": "closed" }
   ]
 }
 ```
@@ -156,7 +156,7 @@ with its name to the config:
   "capabilities": { "ips": true, "mac": true, "portMappings": true, "bandwidth": true },
   "ipam": { "type": "host-local", "subnet": "10.33.1.0/24" },
   "portmap": {},
-  "firewall": { "ingressPolicy": "same-bridge" },
+  "firewall": { "ingressPolicy": "same-bridge", "unpublished": "closed" },
   "bandwidth": {}
 }
 ```

@@ -26,7 +26,7 @@ On this network, a container named db resolves as db and as db.named.internal:
       "domainName": "named.internal",
       "capabilities": { "aliases": true }
     },
-    { "type": "firewall", "ingressPolicy": "same-bridge" }
+    { "type": "firewall", "ingressPolicy": "same-bridge", "unpublished": "closed" }
   ]
 }
 ```

@@ -16,7 +16,8 @@ An isolated network with anti-spoofing. Its containers accept only ICMP, and TCP
   "plugins": [
     { "type": "bridge", "bridge": "guarded0", "isDefaultGateway": true, "ipMasq": true,
       "ipam": { "type": "host-local", "subnet": "10.74.0.0/24" } },
-    { "type": "firewall", "ingressPolicy": "same-bridge", "spoofchk": true,
+    { "type": "firewall", "ingressPolicy": "same-bridge",
+      "unpublished": "closed", "spoofchk": true,
       "ingress": [ { "cidr": "10.0.0.0/8", "protocol": "tcp", "port": "8000-8999" },
                    { "protocol": "icmp" } ] }
   ]
@@ -35,6 +36,9 @@ The plugin accepts these forwarded packets:
 - packets from the container, except those with the conntrack state invalid, which it drops unless they are a TCP RST within the network
 - replies to the container
 - connections to the container's published ports (see *heddle-portmap*(8))
+
+As with the upstream plugin, a FORWARD chain that drops by default still closes the published ports to clients that it does not accept, except
+heddle's containers. They pass it only if the entry has the key _unpublished_, or is built into another plugin.
 
 The key _unpublished_ controls new connections to ports that are not published. All other traffic is left to the host's other rules.
 
@@ -60,6 +64,9 @@ The key _unpublished_ controls new connections to ports that are not published. 
 	"closed": other hosts and containers of other tools may not connect.++
 "open": any host with a route to the container may connect, if the host's other rules allow it.++
 "": "closed" if _ingressPolicy_ is "same-bridge" or "isolated", otherwise "open".
+
+	*"closed" and "open" also let all clients of published ports past a FORWARD chain that drops by default*, as that of Docker or ufw does.
+	If several conflists share a bridge, *heddle repair* applies the key to all of them.
 
 *internal* (boolean, default false)
 	Forward no packets into or out of the bridge, not even replies or connections to published ports. The containers and the host can still

@@ -24,7 +24,7 @@ portmap - CNI plugin that publishes a container's ports on the host
       "type": "portmap",
       "capabilities": { "portMappings": true }
     },
-    { "type": "firewall", "ingressPolicy": "same-bridge" }
+    { "type": "firewall", "ingressPolicy": "same-bridge", "unpublished": "closed" }
   ]
 }
 ```

@@ -17,6 +17,7 @@
 #include "cli/doctor/probe-peers.h"
 #include "host/why/blame-rule.h"
 #include "host/why/drop-counters.h"
+#include "host/why/dropping-rule.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
 #include "host/why/probes-for-doctor-and-users.h"
@@ -212,12 +213,17 @@ static void check_default_drop(struct prober *p, struct why *w, enum cause cause
 			       const struct inventory_endpoint *ep)
 {
 	AUTO_FREE char *chain = p->has_noted_drop ? NULL : find_default_drop(w);
+	const char *value = chain ? find_missing_unpublished_value(w) : nullptr;
 
 	if (!chain)
 		return;
 	p->has_noted_drop = true;
-	doctor_report(p->doctor, cause, chain, ep->display_name, cause_arg_target(&w->target_ip),
-		      cause_arg_int(w->target_port), portmappings_proto_name(w->proto));
+	if (value)
+		doctor_report(p->doctor, CAUSE_PORTS_UNMARKED, chain, ep->network, value);
+	else
+		doctor_report(p->doctor, cause, chain, ep->display_name,
+			      cause_arg_target(&w->target_ip), cause_arg_int(w->target_port),
+			      portmappings_proto_name(w->proto));
 }
 
 /* Return: whether heddle-ports relays @client to the IPv4 address and port @ret. */

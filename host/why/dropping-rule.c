@@ -34,6 +34,7 @@
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
@@ -356,6 +357,56 @@ static bool is_unconditional(const char *rule)
 			return true;
 
 	return false;
+}
+
+static bool is_dropped_by_default(const struct why *w)
+{
+	const struct trace_drop *d = &w->probe_packet.drop;
+	AUTO_FREE char *text = nullptr;
+
+	if (!d->found)
+		return w->doctor_check && strcmp(w->doctor_check, "legacy-iptables") == 0;
+	if (d->is_reply || is_heddle_table(d->table) || strcmp(d->table, "firewalld") == 0 ||
+	    (d->probe_path_netns_index > 0 &&
+	     !netns_same(w->probe_packet.traced_netns[d->probe_path_netns_index], w->host_netns)))
+		return false;
+	text = format_rule_text(d);
+
+	return d->by_chain_policy || (text && is_unconditional(text));
+}
+
+const char *find_missing_unpublished_value(const struct why *w)
+{
+	const struct packet *p = &w->probe_packet;
+	const struct nft_set *set = p->post_nat_dst.family == AF_INET ? &ruleset_unmarked_ips4
+								      : &ruleset_unmarked_ips6;
+	AUTO(nl_closep) struct nl *nft = nullptr;
+	const struct inventory_endpoint *ep;
+	const struct network *net;
+	struct nft_value key;
+	struct nft_elem elem;
+
+	if (!w->is_published_port || !ip_is_set(&p->post_nat_dst) || !*p->oifname ||
+	    netns_nl_open(w->host_netns, NETLINK_NETFILTER, &nft, nullptr) < 0)
+		return nullptr;
+	key = nft_build_key(set, &p->post_nat_dst, p->oifname);
+	if (nft_get_elem(nft, set, &key, &elem, nullptr) <= 0 || !is_dropped_by_default(w))
+		return nullptr;
+	ep = find_attachment_by_ip(w, &p->post_nat_dst);
+	net = ep ? store_network_by_name(&w->store, ep->network) : nullptr;
+
+	if (net && !conflist_get_firewall(net->conflist).closes_unpublished_ports)
+		return "open";
+	return "closed";
+}
+
+void note_unmarked_port(struct why *w)
+{
+	const char *value = w->outcome == WHY_CONNECTS ? nullptr
+						       : find_missing_unpublished_value(w);
+
+	if (value)
+		(void)why_blame_as(w, w->fix_traits, CAUSE_PORT_UNMARKED, w->fix, w->cause, value);
 }
 
 bool diagnose_dropping_rule(struct why *w)

@@ -26,7 +26,7 @@ firewall_bridge_conf() {
 # firewall_conf NETWORK [CONTAINER [FILTER]]: with the container's result, and what keys[NETWORK] sets
 firewall_conf() {
 	prev=${2:+${results[$2]}} chained firewall firewall \
-		'.name = $name | .ingressPolicy = $policy | '"${keys[$1]:-.} | ${3:-.}" \
+		'.name = $name | .ingressPolicy = $policy | del(.unpublished) | '"${keys[$1]:-.} | ${3:-.}" \
 		--arg name "$1" --arg policy "${policies[$1]}"
 }
 

@@ -19,8 +19,9 @@
  * iptables program runs only to insert or move it.  The program knows the encoding that the
  * host's iptables-nft can save.  Kubernetes' agent lacks it, and writes the oldest encoding.
  *
- * Chains of the legacy iptables are not visible here: there the operator has to add
- * the rule (docs/nftables.md).
+ * Only the iptables program shows the chains of iptables-legacy.  Docker's bridges are not known there
+ * (see below), so FORWARD gets the rule only for a config that replaces upstream's plugin, which opens
+ * those bridges too.  For heddle's own networks the operator adds it (docs/nftables.md).
  */
 #ifndef FIREWALL_COEXIST_H
 #define FIREWALL_COEXIST_H
@@ -55,7 +56,13 @@ struct coexist {
  */
 int coexist_add_mark_rule(const struct coexist *c, struct err *e);
 
-/* Delete our rule from the chain, if it is there.  Return: 0, or an errno as coexist_add_mark_rule(). */
+/* The same for iptables-legacy, if the host may use it.  Return: 1 if the chain drops by default, 0, or an errno. */
+int coexist_add_legacy_mark_rule(const struct coexist *c, struct err *e);
+
+/* Whether the chain of iptables-nft drops by default. */
+bool coexist_has_default_drop(const struct coexist *c);
+
+/* Delete our rule from the chain of either variant, if it is there.  Return: 0, or an errno as coexist_add_mark_rule(). */
 int coexist_remove_mark_rule(const struct coexist *c, struct err *e);
 
 /* Return: 1 if coexist_add_mark_rule() has nothing to do, 0, or a negative errno. */

@@ -93,6 +93,10 @@ void forward_list_address_elements(struct owned_elements *ret, const struct forw
 					      v4 ? &ruleset_forwarded_ips4
 						 : &ruleset_forwarded_ips6,
 					      ip, host_ifname);
+		if (is_assigned && (all_possible_keys || policy->leaves_ports_unmarked))
+			owned_elements_append(ret,
+					      v4 ? &ruleset_unmarked_ips4 : &ruleset_unmarked_ips6,
+					      ip, host_ifname);
 		if (all_possible_keys || acl_is_set(&policy->ingress_acl)) {
 			owned_elements_append(ret,
 					      v4 ? &ruleset_has_ingress_acl4

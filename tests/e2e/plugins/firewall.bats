@@ -308,12 +308,13 @@ stands_still() {
 	reaches c1 "$(joined_ip4 c2)"
 }
 
-@test "a published port is reached from outside, with any policy of the network and of FORWARD" {
+@test "a published port is reached from outside, with any policy of the network, and with the key unpublished also of FORWARD" {
 	local policy config
 	in_ns host iptables -P FORWARD DROP
 	# tcp_source listens on the address that it connects to, which here is another one.
 	background c3 socat "TCP4-LISTEN:7777,fork" SYSTEM:'echo $SOCAT_PEERADDR'
 	wait_for_server tcp 7777 in_ns c3
+	keys[b]='.unpublished = "closed"'
 	for policy in open same-bridge isolated; do
 		policies[b]=$policy
 		firewall_attach c3 b
@@ -544,6 +545,7 @@ docker_forward() {
 	in_ns host iptables -A DOCKER-USER -s 203.0.113.3 -j DROP
 	background c1 socat "TCP4-LISTEN:80,fork" SYSTEM:'echo $SOCAT_PEERADDR'
 	wait_for_server tcp 80 in_ns c1
+	keys[a]='.unpublished = "open"'
 	firewall_attach c1 a
 	config=$(prev=${results[c1]} chained firewall portmap '.name = "a" | .runtimeConfig.portMappings =
 		[{hostPort: 7777, containerPort: 80, protocol: "tcp"}]')

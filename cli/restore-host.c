@@ -181,8 +181,6 @@ static int restore_host_settings(const struct store *s, struct err *e)
 
 	r = err_keep_first(r, e, host_access_remove_all(&step_error), &step_error);
 	r = err_keep_first(r, e, host_settings_restore_link(NULL, &step_error), &step_error);
-	r = err_keep_first(r, e, host_setting_restore(SETTING_GWBRIDGE_DAD, &step_error),
-			   &step_error);
 	r = err_keep_first(r, e, detach_all_fastpath_programs(&step_error), &step_error);
 	for (size_t f = 0; f < ARRAY_SIZE(families); f++) {
 		const int off = forwarding_restore(families[f], &step_error);

@@ -142,24 +142,14 @@ Late settings
 	With *--userland-proxy=false*, the driver reads the ports of a container with a spare from dockerd's API. They open a few milliseconds after the
 	container starts; after a reboot, once dockerd has started all containers.
 
-## Containers that use docker_gwbridge
-
-In two cases, all of a container's published ports and its egress go through docker_gwbridge, and your firewall rules must match that bridge:
-
-- The container publishes a port on _[::1]_.
-- docker_gwbridge's device has another name. This affects every container with published ports, unless it is on a network with an
-  enforced allow-list (see ALLOW-LISTS).
-
-docker_gwbridge is created without IPv6.
-*heddle install --engine docker --ipv6 --write* creates it with IPv6, or recreates it with the same options while no container runs on it. The
-containers then have IPv6 egress and IPv6 published ports, as on Docker's own bridges. *docker network prune* removes an unused
-docker_gwbridge, and it is later recreated without IPv6.
+A renamed bridge
+	heddle finds a spare by the name of docker_gwbridge's device. If that has another name, containers get no spare, and heddle allocates their ports as
+	with _ports=heddle_. To get them listed again, remove that docker_gwbridge while no container uses it, and restart the containers.
 
 # ALLOW-LISTS
 
-heddle finds a spare by the name of docker_gwbridge's device. If the device has another name, or if it is missing and heddle cannot create it, as at boot after
-*docker network prune*, a container on a network with an enforced allow-list gets no spare. heddle then allocates its ports as with _ports=heddle_: they work, but
-*docker ps* does not show them. To get them listed again, remove such a docker_gwbridge while no container uses it, and restart the container.
+If docker_gwbridge is missing and heddle cannot create it, as at boot after *docker network prune*, a container on a network with an enforced allow-list
+gets no spare. heddle then allocates its ports as with _ports=heddle_: they work, but *docker ps* shows them only after a restart of the container.
 If the container is also on an open network, give its ports fixed numbers on the host: one whose number Docker chooses is lost if the open network joins first.
 
 Stop the containers with an allow-list before you replace docker_gwbridge by hand.
@@ -181,8 +171,7 @@ Docker 27 and earlier
 	The default route, ports and names are usually ready before the container's process starts, but heddle cannot delay the start to guarantee it.
 
 Docker 26 and earlier
-	Unlike on Docker's own bridge, IPv6 clients keep their source address, and containers have IPv6 egress. docker_gwbridge masquerades IPv6
-	only with _"experimental": true_ and _"ip6tables": true_ in _/etc/docker/daemon.json_.
+	Unlike on Docker's own bridge, IPv6 clients keep their source address, and containers have IPv6 egress.
 
 # UNITS
 

@@ -71,7 +71,7 @@ restarts an engine. If it cannot query the engine, it writes the settings and sa
 *docker*
 	Docker uses the driver *heddle-docker*(8) instead of CNI plugins, and needs no configuration to find it at
 	_/run/docker/plugins/heddle.sock_. If you give a different *--socket*, the command writes _/etc/docker/plugins/heddle.spec_. See also
-	*--swarm* and *--ipv6*.
+	*--swarm*.
 
 *lxc*
 	Writes the hooks of *heddle-lxc*(8) to _/etc/lxc/heddle.conf_. To use them, add *lxc.include = /etc/lxc/heddle.conf* to a container's
@@ -116,12 +116,7 @@ restarts an engine. If it cannot query the engine, it writes the settings and sa
 	Running tasks are not interrupted. *--undo* removes the plugin, provided that no task on this host uses a cluster network.
 
 *--ipv6*
-	With *--engine docker*, give Docker's network _docker_gwbridge_ an IPv6 subnet. Containers that publish a port on _[::1]_ use that network
-	for their published ports and egress. dockerd must be running.
-
-	*--write* creates the network, with an IPv4 subnet from heddle's pools. If docker_gwbridge already exists without IPv6 and no container is running on it, the command recreates it
-	with the same options, labels and IPv4 subnet.
-	*--undo* removes the network, and docker_gwbridge is created again when a container needs it.
+	With *--engine docker*, print that this option is no longer needed, and change nothing.
 
 *--drain*
 	With *--engine podman*, *docker* or *containerd*, drain a service's containers before they stop. See DRAINING ON STOP.
@@ -135,8 +130,7 @@ restarts an engine. If it cannot query the engine, it writes the settings and sa
 	- _older_: written by heddle, but with other options or by an older version
 	- _foreign_: not written by heddle, or edited since
 
-	With *--swarm* the object has _plugins_, each with _name_, _state_ and _folder_ (the directory that the plugin is created from). With
-	*--ipv6* it has _networks_, each with _name_ and _state_, where _older_ means that the network has no IPv6.
+	With *--swarm* the object has _plugins_, each with _name_, _state_ and _folder_ (the directory that the plugin is created from).
 
 # HOST NAMES
 

@@ -182,10 +182,10 @@ DNAT cannot handle every client. heddle-ports, a userspace relay similar to dock
 - clients that connect to 127.0.0.1 while _route_localnet_ is off
 - other clients than the host itself, at a mapping with *inputRules*
 
-The relay serves ports that are published on all addresses or have *inputRules*, and clients of 127.0.0.1 also at a port that is published only there. If an
+The relay serves ports that are published on all addresses or have *inputRules*, and clients of 127.0.0.1 or ::1 also at a port that is published only there. If an
 IPv4-only container publishes a port on :: or on one IPv6 address, the relay serves IPv6 clients only, and only at that address.
 Ports with conditions, ports with *snat* set to
-false, and the ports of pods are never relayed.
+false, and the ports of pods are never relayed. ADD refuses a port at ::1 that the relay cannot serve.
 
 When the relay serves a client on the host itself, the container sees the host's address on the container's network as the source.
 

@@ -137,9 +137,6 @@ A sysctl is restored only if it still has heddle's value and its previous value 
 
 ## Undone by restore-host
 
-*net.ipv6.conf.IFACE.accept_dad* = 0
-	heddle sets this sysctl only on docker_gwbridge. Otherwise docker-proxy's first connection would get no reply while the bridge's address is tentative.
-
 *net.netfilter.nf_conntrack_tcp_be_liberal* = 1
 	heddle sets this sysctl only if fastpath is force and br_netfilter is enabled. conntrack then sees only a few packets of each connection, and would otherwise mark them invalid.
 

@@ -115,7 +115,7 @@ static int send_from_client(struct why *w, const struct ip_addr *client, int in_
 /* ---- other programs' DNAT -------------------------------------------------- */
 
 /*
- * The port may lead to another interface of the container, such as docker_gwbridge's.  It may also
+ * The port may lead to another interface of the container.  It may also
  * lead to another container, which has published it on this very address.
  */
 static bool is_expected_dnat_target(const struct doctor *d, const struct sample_container *c,

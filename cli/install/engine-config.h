@@ -105,8 +105,7 @@ char *install_format_plugin_dirs(const struct host_conf *host_conf,
 /* Adds the note that --drain --undo keeps the network settings of @engine. */
 void install_note_network_settings_kept(struct install_plan *p, const char *engine);
 
-/* Run --ipv6 and --swarm against the running Docker, and print the outcome.  Return: 0 or an errno. */
-int install_gwbridge(const struct install_options *o, bool json, struct err *e);
+/* Run --swarm against the running Docker, and print the outcome.  Return: 0 or an errno. */
 int install_swarm(const struct install_options *o, bool json, struct err *e);
 
 #endif

@@ -3,7 +3,6 @@
 #include "drivers/docker/host-binding.h"
 
 #include <errno.h>
-#include <net/if.h>
 #include <netinet/in.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -12,7 +11,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/dockerd-process.h"
 #include "lib/base/engine-bridges.h"
-#include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/port-mapping.h"
@@ -21,7 +19,6 @@
 #include "lib/network/network.h"
 
 #define HOST_BINDING "com.docker.network.bridge.host_binding_ipv4"
-#define BRIDGE_NAME  "com.docker.network.bridge.name"
 
 /* Return: unset for all addresses. */
 static struct ip_addr parse_binding(const char *text)
@@ -101,54 +98,13 @@ bool host_binding_forbids_spare(const struct network *net, const struct port_spe
 	networks = dockerd_store_read_networks();
 	engine_network_foreach(networks, network) {
 		const struct ip_addr has = parse_binding(json_text(network->options, HOST_BINDING));
-		const char *device = json_text(network->options, BRIDGE_NAME);
 
-		if (strcmp(network->name, DOCKER_GWBRIDGE) == 0 && !ip_equal(&has, &address) &&
-		    (ip_is_set(&has) || strcmp(device, DOCKER_GWBRIDGE) != 0))
+		if (strcmp(network->name, DOCKER_GWBRIDGE) == 0 && ip_is_set(&has) &&
+		    !ip_equal(&has, &address))
 			return true;
 	}
 
 	return false;
-}
-
-/* dockerd's store may also list a removed docker_gwbridge, so each one must have @address, or a loopback one. */
-static bool has_bound_gwbridge(const struct ip_addr *address)
-{
-	AUTO(engine_network_list_freep)
-	struct engine_network_list *networks = dockerd_store_read_networks();
-	bool is_found = false;
-
-	engine_network_foreach(networks, network) {
-		const struct ip_addr has = parse_binding(json_text(network->options, HOST_BINDING));
-
-		if (strcmp(network->name, DOCKER_GWBRIDGE) != 0)
-			continue;
-		if (!ip_equal(&has, address) && !ip_is_loopback(&has))
-			return false;
-		is_found |= if_nametoindex(json_text(network->options, BRIDGE_NAME)) > 0;
-	}
-
-	return is_found;
-}
-
-int host_binding_check_gwbridge(const struct network *net, const struct port_spec *ports, size_t n,
-				struct err *e)
-{
-	const struct port_spec *port = find_port_without_address(ports, n);
-	const struct ip_addr address = host_binding_get_address(net);
-	char text[IP_STRLEN];
-
-	if (!port || !ip_is_set(&address) || has_bound_gwbridge(&address))
-		return 0;
-	ip_str(&address, text);
-
-	return err_msg(e, EPERM,
-		       "the container's ports need " DOCKER_GWBRIDGE
-		       ", which would open port %u at "
-		       "other addresses, although host_binding_ipv4 is %s: write that address into "
-		       "the port, as in -p %s:%u:%u",
-		       port->container_port, text, text, port->host_port ?: port->container_port,
-		       port->container_port);
 }
 
 /* @ip: unset for any IPv4 address.  With SO_REUSEADDR, closed TCP connections do not count. */

@@ -17,7 +17,6 @@
 
 #include "lib/base/ip.h"
 
-struct err;
 struct network;
 struct port_spec;
 
@@ -27,12 +26,8 @@ struct ip_addr host_binding_get_address(const struct network *net);
 /* Give dockerd's default to those of the @n @ports that have no address, unless @net has its own. */
 void host_binding_apply_to_ports(const struct network *net, struct port_spec *ports, size_t n);
 
-/* Whether dockerd's default cannot hold with a spare, as when docker_gwbridge has another address, or its device another name. */
+/* Whether dockerd's default cannot hold with a spare, as when docker_gwbridge has another address. */
 bool host_binding_forbids_spare(const struct network *net, const struct port_spec *ports, size_t n);
-
-/* For ports that only docker_gwbridge serves.  Return: 0; -EPERM if it would open one at another address than the default. */
-int host_binding_check_gwbridge(const struct network *net, const struct port_spec *ports, size_t n,
-				struct err *e);
 
 /*
  * Whether heddle should allocate a container's @n ports: one has a fixed number, and gets its

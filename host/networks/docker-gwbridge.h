@@ -12,36 +12,17 @@
 #ifndef NETWORKS_DOCKER_GWBRIDGE_H
 #define NETWORKS_DOCKER_GWBRIDGE_H
 
-#include <jansson.h>
-
 struct err;
 struct host_conf;
 
-/*
- * Choose the IPv4 subnet and the options of a new docker_gwbridge.  The subnet is reserved for ten
- * seconds.  @ret: the body for dockerd's POST /networks/create, owned by the caller.
- *
- * Return: 0; -ENOSPC if no subnet is free; the errno of reading the networks.
- */
-int docker_gwbridge_make_request(const struct host_conf *host_conf, json_t **ret, struct err *e);
-
-/* The subnet in such a @request, borrowed; "" if dockerd is to choose it. */
-const char *docker_gwbridge_get_subnet(const json_t *request);
-
-/* End its reservation, once dockerd has created the network or refused it. */
-void docker_gwbridge_release_subnet(const struct host_conf *host_conf, const json_t *request);
-
 /* Whether dockerd says that it has no such network.  At boot it responds only after it has started its containers. */
 bool docker_gwbridge_is_reported_missing(void);
-
-/* Keep heddle's other processes from creating the network.  Return: the descriptor that holds the lock; -ENOENT if the driver has never run. */
-int docker_gwbridge_lock(struct err *e);
 
 /*
  * Create docker_gwbridge unless Docker has it.  May be called while dockerd waits for the driver.
  *
  * Return: 1 if its device exists and is called docker_gwbridge; 0 if the device has another name,
- * or dockerd does not serve its API yet; -EIO if dockerd refuses; as docker_gwbridge_make_request().
+ * or dockerd does not serve its API yet; -EIO if dockerd refuses; -ENOSPC if no subnet is free; or another errno.
  */
 int docker_gwbridge_ensure(const struct host_conf *host_conf, struct err *e);
 

@@ -36,8 +36,6 @@ SETTING(ACCEPT_LOCAL, "net/ipv4/conf/*/accept_local", WITH_NETWORK, "1",
 	"Replies from published ports already have a host address as their source when they are routed. heddle sets this sysctl only for services, and on hosts with source routing rules.")
 SETTING(RP_FILTER, "net/ipv4/conf/*/rp_filter", WITH_NETWORK, "0 or 2",
 	"Replies from published ports would fail a strict reverse path check, because their source is a host address.")
-SETTING(GWBRIDGE_DAD, "net/ipv6/conf/*/accept_dad", WITH_PACKAGE, "0",
-	"heddle sets this sysctl only on docker_gwbridge. Otherwise docker-proxy's first connection would get no reply while the bridge's address is tentative.")
 SETTING(TCP_BE_LIBERAL, "net/netfilter/nf_conntrack_tcp_be_liberal", WITH_PACKAGE, "1",
 	"heddle sets this sysctl only if fastpath is force and br_netfilter is enabled. conntrack then sees only a few packets of each connection, and would otherwise mark them invalid.")
 SETTING(TCP_IGNORE_INVALID_RST, "net/netfilter/nf_conntrack_tcp_ignore_invalid_rst", WITH_PACKAGE, "1",

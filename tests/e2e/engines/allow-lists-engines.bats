@@ -18,6 +18,11 @@ PORTS=(-p 8080:443 -p 8080:443/udp -p 8081:80 --ip 10.60.0.2 --ip6 fd60::2)
 LIST=internet:443,host:9090-9091
 
 # rename_gwbridge HOST: docker_gwbridge as an administrator creates it who omits the option for the device's name
+has_unused_spares() { [[ -n $(on_host "$1" ip link show master docker_gwbridge) && -z $(on_host "$1" ip link show up master docker_gwbridge) ]]; }
+# put_on_gwbridge HOST: the spares carry traffic, as those of some containers that 3.0.0 has started
+put_on_gwbridge() { on_host "$1" sh -ec 'for port in $(ip -json link show master docker_gwbridge | jq -r ".[].ifname"); do ip link set "$port" up; done'; }
+# hide_gwbridge HOST: renames the device under the running containers
+hide_gwbridge() { on_host "$1" sh -ec 'ip link set docker_gwbridge down; ip link set docker_gwbridge name gw0 up'; }
 rename_gwbridge() {
 	docker "$1" network rm docker_gwbridge
 	docker "$1" network create --subnet 10.200.0.0/24 docker_gwbridge
@@ -50,7 +55,6 @@ compare_with_model() {
 
 	[[ $(docker a port app 80/tcp) == *:8081* ]]
 	docker a stats --no-stream app
-	docker_refused a "publish them on 127.0.0.1" run --rm --network web -p '[::1]:8090:80' bb true
 	gateway=$(on_host a ip -4 -j address show docker_gwbridge | jq -r '.[0].addr_info[0].local')
 	docker a exec app sh -ec "ip link set eth1 up; ip route add 203.0.113.1 via $gateway dev eth1"
 	run ! docker a exec app ping -c 1 -W 2 203.0.113.1
@@ -82,43 +86,25 @@ compare_with_model() {
 	host_start a b
 	docker_host a
 	network_new a web
-	run_on a app web -p '[::1]:8090:80'
+	run_on a app web -p 8090:80
+	wait_for has_unused_spares a
+	put_on_gwbridge a
 	for flag in --allow-egress --allow-ingress; do
 		run heddle a network update $flag none web
 		[[ $status -ne 0 && $output == *docker_gwbridge* ]]
 	done
 
-	# dockerd would publish all ports of this container there, for any client.
-	network_new a closed -o allow-ingress=none
-	docker_refused a "publish them on 127.0.0.1" run --rm --network closed -p '[::1]:8091:80' -p 8092:80 bb true
-
-	# heddle cannot find a spare on a device with another name, so a container with a list gets none.
+	# heddle cannot find a spare on a device with another name, so a container gets none.
 	docker a rm --force app
 	rename_gwbridge a
 	run_on a app web -p 8080:80
-	has_spare a app
-	for flag in --allow-egress=none --allow-ingress=none --internal; do
-		fails_with 'container app would still get out through docker_gwbridge' heddle a network update $flag web
-	done
-	docker a stop --time 0 app
-	heddle a network update --allow-ingress none web
-	docker a start app
 	not has_spare a app
 	track app
 	listen app 80
-	wait_for connects a "$(host_ip a)" 8080
+	wait_for connects b "$(host_ip a)" 8080
+	heddle a network update --allow-ingress none web
+	connects a "$(host_ip a)" 8080
 	not connects b "$(host_ip a)" 8080
-
-	# The spare of an open network goes when the container joins one with a list.
-	network_new a open
-	run_on a both open -p 8081:80
-	docker a network connect web both
-	not has_spare a both
-	docker a network disconnect open both
-	not has_spare a both
-	track both
-	listen both 80
-	wait_for connects a "$(host_ip a)" 8081
 
 	# dockerd also adds that interface if a network has no gateway.
 	on_host a tee /etc/cni/net.d/manual.conflist <<<'{"cniVersion": "1.0.0", "name": "manual", "plugins": [{"type": "bridge",
@@ -229,7 +215,9 @@ has_spare_guard() { at "$1" nft list table inet heddle-spare-guard >/dev/null 2>
 	repair_watch b
 	heddle a network create --scope swarm web
 	wait_for docker_has b web
-	run_on b app web -p '[::1]:8090:80'
+	run_on b app web -p 8090:80
+	wait_for has_unused_spares b
+	put_on_gwbridge b
 	run_on b plain web -p 8091:80
 	run heddle a network update --allow-egress none web
 	[[ $status -eq 1 && $output == *"node b has not applied"* ]] || fail "$output"
@@ -243,11 +231,11 @@ has_spare_guard() { at "$1" nft list table inet heddle-spare-guard >/dev/null 2>
 
 	# The same for a spare that heddle cannot find, because the device has another name.
 	docker b rm --force plain
-	rename_gwbridge b
 	heddle a network create --scope swarm shop
 	wait_for docker_has b shop
 	run_on b app shop -p 8090:80
 	run_on b plain shop
+	hide_gwbridge b
 	run heddle a network update --allow-egress none shop
 	[[ $status -eq 1 && $output == *"node b has not applied"* ]] || fail "$output"
 	run heddle b repair
@@ -255,7 +243,10 @@ has_spare_guard() { at "$1" nft list table inet heddle-spare-guard >/dev/null 2>
 	# With Docker 27 and earlier, doctor also has a note about the window at each start.
 	print_fixes() { heddle b doctor --json | jq -r '.[] | select(.severity == "warning" and (.finding | contains("can bypass the"))).fix'; }
 	[[ $(print_fixes) == 'docker restart app' ]]
-	docker b restart --time 0 app
+	docker b stop --time 0 app
+	on_host b ip link delete gw0
+	rename_gwbridge b
+	docker b start app
 	not has_spare b app
 	heddle b doctor --json | jq_true 'all(.finding | contains("can bypass the") | not)'
 	heddle b repair

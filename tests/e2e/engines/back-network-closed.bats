@@ -64,8 +64,7 @@ is_healthy() { heddle a doctor; }
 	is_online
 	connects mixed "$OUTSIDE" 7000
 
-	# The endpoint on back has no gateway now, but does not use docker_gwbridge either.
-	holds "$(findings)" 'all(.check != "docker-ipv6" and .check != "several-networks")'
+	holds "$(findings)" 'all(.check != "several-networks")'
 	run heddle a network disconnect front app
 	[[ $status == 0 && $output == *'closed port 8080->80/tcp of container app'* ]] || fail "$output"
 }

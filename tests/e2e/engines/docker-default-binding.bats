@@ -39,21 +39,19 @@ is_only_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $
 	serve open open -p 8005:80
 	wait_for connects b $HOST 8005
 
-	docker_refused a 'as in -p 127.0.0.1:8007:80' run --rm --network plain -p '[::1]:8006:80' -p 8007:80 bb true
-	serve proxied plain -p '[::1]:8006:80' -p 127.0.0.1:8007:80
+	serve six plain -p '[::1]:8006:80' -p 8007:80
 	is_only_local 8007
 }
 
 @test "the flag counts too, and a docker_gwbridge with an earlier default does not" {
 	docker_host a --default-network-opt "bridge=$BINDING=$HOST"
 	network_new a plain
-	serve proxied plain -p '[::1]:8001:80' -p 8002:80
+	serve six plain -p '[::1]:8001:80' -p 8002:80
 	wait_for connects b $HOST 8002
-	docker a rm --force proxied
+	docker a rm --force six
 	dockerd_stop a
 	dockerd_start a --default-network-opt "bridge=$BINDING=127.0.0.1" --default-network-opt bridge=com.docker.network.driver.mtu=1400
 
 	serve plain plain -p 8003:80
 	is_only_local 8003
-	docker_refused a 'as in -p 127.0.0.1:8002:80' run --rm --network plain -p '[::1]:8001:80' -p 8002:80 bb true
 }

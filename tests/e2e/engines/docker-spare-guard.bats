@@ -136,9 +136,6 @@ pin_spare() {
 	docker a network rm docker_gwbridge
 	wait_for docker_has a docker_gwbridge
 	wait_for has_guard_for job "$(subnet_of a docker_gwbridge | xargs)"
-	# The watcher leaves it to a command that replaces it.
-	on_host a "$HEDDLE" install --engine docker --ipv6 --write
-	wait_for has_guard_for job "$(subnet_of a docker_gwbridge | grep -o 'fd[^ ]*')"
 	driver_end a
 	host_background a "$PLUGINS/heddle-docker"
 	wait_for socket_listens a /run/docker/plugins/heddle.sock

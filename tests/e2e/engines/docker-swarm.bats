@@ -3,7 +3,7 @@
 #
 # Docker Swarm services on a cluster network, through the plugin heddle:swarm: a manager and a worker, each with a real dockerd
 #
-# covers: drivers/docker-plugin/* host/networks/docker-mirror.* cli/install/docker-gwbridge-and-plugin.c drivers/docker/swarm-names.*
+# covers: drivers/docker-plugin/* host/networks/docker-mirror.* cli/install/swarm-plugin.c drivers/docker/swarm-names.*
 
 load ../../lib/cluster
 load ../../lib/engine

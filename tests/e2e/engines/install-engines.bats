@@ -72,51 +72,6 @@ default_runtime_is() { [[ $(docker_get a /info | jq -r .DefaultRuntime) == "$1" 
 	done
 }
 
-# install_refusing_client FILE: a docker command that creates no network
-install_refusing_client() {
-	command install -D /dev/stdin "$1" <<-END
-		#!/bin/sh
-		[ "\$2" != create ] || { echo refused >&2; exit 1; }
-		exec $DOCKER_BIN "\$@"
-	END
-}
-
-@test "docker_gwbridge keeps its settings if Docker cannot give it IPv6" {
-	local before
-	need_dockerd
-	dockerd_start a
-	describe() { docker_get a /networks/docker_gwbridge | jq '[.IPAM.Config, .Options, .Labels, .EnableIPv6]'; }
-	# IPv6 needs an MTU of 1280.
-	! docker a network create --ipv6 --subnet fd00:201::/64 -o com.docker.network.driver.mtu=1000 probe || skip "this Docker does not set a bridge's MTU"
-	docker a network create --subnet 10.201.0.0/24 --gateway 10.201.0.9 --aux-address printer=10.201.0.7 --label 'owner=the network team' \
-		-o com.docker.network.driver.mtu=1000 docker_gwbridge
-	before=$(describe)
-	install docker --ipv6 --write
-	[[ $status == 1 && $errout == *'keeps its former settings'* ]] || fail "it should fail"
-	diff <(echo "$before") <(describe)
-
-	# If Docker refuses the former settings too, the error ends with the command that restores them.
-	install_refusing_client "$BATS_TEST_TMPDIR/bin/docker"
-	PATH=$BATS_TEST_TMPDIR/bin:$PATH install docker --ipv6 --write
-	[[ $status == 1 && $errout == *'cannot restore it'* ]] || fail "it should fail"
-	on_host a sh -c "${errout##*run: }"
-	diff <(echo "$before") <(describe)
-}
-
-@test "docker_gwbridge gets IPv6 with the client of Docker 29, whose templates take an unset gateway for true" {
-	need_dockerd
-	dockerd_start a
-	command install -D /dev/stdin "$BATS_TEST_TMPDIR/bin/docker" <<-END
-		#!/bin/bash
-		set -- "\${@//'if .Gateway'/if true}"
-		exec $DOCKER_BIN "\${@//'{{.Gateway}}'/'{{or .Gateway "invalid IP"}}'}"
-	END
-	docker a network create --subnet 10.201.0.0/24 docker_gwbridge
-	PATH=$BATS_TEST_TMPDIR/bin:$PATH install docker --ipv6 --write
-	assert_ok
-	docker_get a /networks/docker_gwbridge | jq_true '.EnableIPv6 and .IPAM.Config[0].Subnet == "10.201.0.0/24"'
-}
-
 @test "a drop-in that Podman 5 ignores is taken back" {
 	local dir=/etc/containers/containers.conf.d before
 	need_podman5

@@ -135,10 +135,7 @@ leaves_as() { [[ $(connect d1 "$OUTSIDE" 7000) == "$1 to "* && $(connect p1 "$OU
 
 @test "--internal is refused where Docker would not follow it" {
 	heddle a network create web >/dev/null
-	run_on a loopback web -p '[::1]:8090:80'
-	run_on a published web -p 8080:80
-	refused 'container loopback would still get out through docker_gwbridge' --internal web
-	docker a rm --force loopback >/dev/null
+	run_on a published web -p '[::1]:8090:80' -p 8080:80
 	update --internal web
 	docker a rm --force published >/dev/null
 

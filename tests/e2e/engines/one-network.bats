@@ -68,11 +68,10 @@ bridge() { on_host a jq -r '.plugins[0].bridge' "$(conflist_path "$1")"; }
 	[[ $(heddle a ps -q | wc -l) == 2 ]]
 	container_reaches a plain "${address%/*}"
 	[[ $(driver_call a NetworkDriver.Leave '{"NetworkID": "n1", "EndpointID": "e1"}') == '{}' ]]
-	# dockerd publishes ports on docker_gwbridge, whose IPv6 addresses are usable immediately.
+	# dockerd publishes ports on docker_gwbridge.
 	on_host a ip link add docker_gwbridge type bridge
 	driver_call a NetworkDriver.Join '{"NetworkID": "n1", "EndpointID": "e1", "SandboxKey": "/run/netns/dock",
 		"Options": {"com.docker.network.portmap": [{"Proto": 6, "Port": 80, "HostPort": 8080}]}}' | jq_true '.Gateway == null'
-	[[ $(on_host a sysctl -n net.ipv6.conf.docker_gwbridge.accept_dad) == 0 ]]
 	on_host a ip link delete docker_gwbridge
 	driver_call a NetworkDriver.Leave '{"NetworkID": "n1", "EndpointID": "e1"}'
 	[[ $(driver_call a NetworkDriver.DeleteEndpoint '{"NetworkID": "n1", "EndpointID": "e1"}') == '{}' ]]

@@ -93,7 +93,7 @@ check_modes() {
 	need_dockerd
 	host_start a b
 	docker_host a
-	on_host a "$HEDDLE" install --engine docker --ipv6 --write
+	docker a network create --ipv6 --subnet fd00:48::/64 -o com.docker.network.bridge.name=docker_gwbridge docker_gwbridge
 	network_new a plain --subnet 10.7.0.0/24
 	network_new a bound --subnet 10.7.1.0/24 -o com.docker.network.bridge.host_binding_ipv4=$HOST -o list_exposed=true
 	run_on a plain plain -p 8080:80 -p "[$HOST6]:8081:80"

@@ -57,6 +57,28 @@ is_near() { [[ -n $(link_local_address "$1" "$2") && -n $(in_ns "$1" ip -6 route
 	wait_for 30 ended
 }
 
+@test "a port at ::1 is open only there, and leaves the host's other addresses to its programs" {
+	local c
+	br_netfilter 1
+	plug c1 "$ONLY_IP4"
+	add c1 "$(port_mapping 8001 80 tcp ::1) $(port_mapping 8001 80 udp ::1)" "$AUTO"
+	assert_ok
+	publish c2 "$(port_mapping 8002 80 tcp ::1) $(port_mapping 8002 80 udp ::1)" "$AUTO"
+	background host socat "TCP6-LISTEN:8001,bind=[$WAN6],fork,reuseaddr" SYSTEM:'echo program'
+	wait_for_server tcp 8001 in_ns host
+	for c in 1 2; do
+		ports_serve "c$c" 80
+		assert_answer "c$c 80 *"$'\n'"c$c 80 *" host tcp ::1 "800$c" , udp ::1 "800$c"
+		assert_closed host tcp 127.0.0.1 "800$c"
+	done
+	assert_closed outside tcp "$WAN6" 8002
+	assert_closed host tcp "$WAN6" 8002
+	[[ $(read_from host "TCP6:[$WAN6]:8001") == program && $(read_from outside "TCP6:[$WAN6]:8001") == program ]]
+	unpublish c1 "$(port_mapping 8001 80 tcp ::1) $(port_mapping 8001 80 udp ::1)"
+	unpublish c2 "$(port_mapping 8002 80 tcp ::1) $(port_mapping 8002 80 udp ::1)"
+	wait_for 30 ended
+}
+
 @test "in a chain the port stays closed to outside IPv6 clients, as with the upstream plugin" {
 	wait_for 30 is_near host wan0
 	wait_for 30 is_near outside eth0

@@ -207,8 +207,10 @@ loopback_from_outside() {
 
 @test "rejects invalid values" {
 	plug c1
-	add c1 "$(port_mapping 8080 80 tcp ::1)"
-	assert_error 7 'portMappings[0].hostIP' ::1 "127.0.0.1"
+	add c1 "$(port_mapping 8080 80 tcp ::1)" '.relay = "off"'
+	assert_error 7 8080 ::1 relay=off "127.0.0.1"
+	add c1 "$(port_mapping 8080 80 sctp ::1)"
+	assert_error 7 8080 ::1 SCTP "127.0.0.1"
 	add c1 "$(port_mapping 8080 80) $(port_mapping 8080 81)"
 	assert_error 7 "8080" "80" "81"
 	add c1 "$(port_mapping 8080 80) $(port_mapping 8080 81 tcp 0.0.0.0)"

@@ -102,7 +102,7 @@ install --engine docker --swarm --ipv6
 install --engine podman --swarm
 install --engine podman --ipv6
 install --engine docker --swarm --root /x
-install --engine docker --ipv6 --socket /x
+install --engine docker --ipv6 --write
 install --engine lxc --drain
 install --engine docker --socket x
 install --engine docker --socket '/a b'

@@ -51,10 +51,6 @@ reached() {
 # is_reached NETWORK PORT OTHER LINES
 is_reached() { diff <(echo "$4") <(reached "$1" "$2" "$3") >&2; }
 
-# gwbridge OPTION…: IPv6 for docker_gwbridge
-gwbridge() { on_host a "$HEDDLE" install --engine docker --ipv6 "$@"; }
-gwbridge_has_ipv6() { [[ $(docker a network inspect -f '{{.EnableIPv6}}' docker_gwbridge) == "$1" ]]; }
-
 @test "the same ports are open and closed as with Docker's own bridge driver" {
 	need_dockerd
 	local net
@@ -105,19 +101,7 @@ maps-near: - - open - - open
 host: open open open open open open
 lan: - - open - - open'
 
-	gwbridge | grep -x "Docker's network docker_gwbridge has no IPv6"
-	run_on a gate-port gate -p 8035:80
-	run ! gwbridge --write
-	[[ $output == *'2 containers are on '*'docker_gwbridge'*'stop them'* ]]
-	docker a rm --force own-web own-near own2-near maps-web maps-near gate-web gate-near gate-port >/dev/null
-	gwbridge --write | grep -x 'docker_gwbridge: written'
-	gwbridge --write | grep -x 'docker_gwbridge: as it should be'
-	gwbridge_has_ipv6 true
-	gwbridge --undo | grep -x 'docker_gwbridge: undone'
-	run_on a gate-near gate -p 8034:80
-	gwbridge_has_ipv6 false
-	gwbridge --undo | grep -x 'docker_gwbridge: as it should be'
-	docker a rm --force gate-near >/dev/null
+	docker a rm --force own-web own-near own2-near maps-web maps-near gate-web gate-near >/dev/null
 	docker a network rm own own2 maps gate >/dev/null
 	nothing_is_left a
 }
@@ -177,8 +161,6 @@ pair_up() {
 	docker_host a --experimental --ip6tables
 	serve_caller b 4
 	serve_caller b 6
-	gwbridge | grep -x "Docker's network docker_gwbridge is missing"
-	gwbridge --write | grep -x 'docker_gwbridge: written'
 	pair_up own 8001 1
 	pair_up maps 8002 2 -d heddle --ipam-driver heddle -o ports=heddle
 	pair_up gate 8003 3 -d heddle --ipam-driver heddle

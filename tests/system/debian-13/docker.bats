@@ -178,26 +178,6 @@ start() { docker a run --detach --name "$1" --network "${@:2}" bb; }
 	[[ $(ask outside 2001:db8::1 8080) == again ]]
 }
 
-@test "the way out by IPv6 goes with docker network prune, and doctor's command brings it back" {
-	local fix
-	on_host a ip route replace default via 2001:db8::2
-	on_host a heddle install --engine docker --ipv6 --write
-	docker a network prune --force
-	create --ipv6 --subnet 10.33.0.0/24 --subnet fd00:33::/64 six
-	start one six -p 8080:80 -p '[::1]:8081:80' # a port at ::1 keeps it on docker_gwbridge
-	unanswered on_host a nsenter --target "$(pid_of one)" --net ping -q -c 1 -W 1 2001:db8::2
-	fix=$(on_host a heddle doctor --json | jq_true -r '.[] | select(.check == "docker-ipv6") | .fix')
-	docker a stop --time 0 one
-	on_host a sh -c "$fix"
-	docker a start one
-	docker a exec one busybox ping -q -c 1 -W 30 2001:db8::2
-	serve "$(pid_of one)" 80 one
-	[[ $(ask outside 203.0.113.1 8080) == one ]]
-	on_host a heddle doctor
-	docker a rm --force one
-	on_host a heddle install --engine docker --ipv6 --undo
-}
-
 @test "Docker, Podman and heddle attach share one cluster network" {
 	local pods=web
 	on_host a sh -c 'echo nameserver 203.0.113.2 >/etc/resolv.conf'

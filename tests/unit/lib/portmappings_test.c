@@ -158,7 +158,6 @@ static void an_invalid_port_mapping_is_refused_with_its_path(void **state)
 	assert_refused("[{\"hostPort\":0,\"containerPort\":80}]", "hostPort");
 	assert_refused("[{\"hostPort\":65536,\"containerPort\":80}]", "65536");
 	assert_refused("[{\"hostPort\":1,\"containerPort\":1,\"protocol\":\"icmp\"}]", "icmp");
-	assert_refused("[{\"hostPort\":1,\"containerPort\":1,\"hostIP\":\"::1\"}]", "::1");
 	assert_refused("[{\"hostPort\":1,\"containerPort\":1,\"hostIP\":\"localhost\"}]",
 		       "localhost");
 	assert_refused("[{\"hostPort\":1,\"containerPort\":1},"

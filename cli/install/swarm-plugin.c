@@ -1,27 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* docker-gwbridge-and-plugin - create Docker's docker_gwbridge with IPv6, and heddle's swarm plugin */
+/* swarm-plugin - install heddle's plugin for Docker's swarm services */
 #include <errno.h>
 #include <jansson.h>
 #include <limits.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include "cli/install/engine-config.h"
 #include "cli/install/config-edit-plan.h"
 #include "host/engines/engine.h"
-#include "host/networks/docker-gwbridge.h"
 #include "host/networks/engine-sync.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/shell-word.h"
 #include "lib/base/subprocess.h"
-#include "lib/base/text.h"
 #include "lib/docker/dockerd-client.h"
 
 /*
@@ -68,236 +63,6 @@ static int run_docker_with_args(const char *const argv[], const char *list, char
 
 	return run_docker(words, ret, e);
 }
-
-/* ---- gwbridge ----------------------------------------------------------------------- */
-
-#define LABEL	   "heddle.install"
-#define SUBNET_LEN sizeof("fd00:0000:0000::/64")
-
-#define DOCKER_WITH_IPV6_NAT 27 /* the first Docker version that masquerades IPv6 by default */
-
-static const char gwbridge_label[] = LABEL "=ipv6";
-
-/*
- * A Go template that prints the `docker network create` options to recreate a network, one in
- * each line.  As JSON, an unset gateway or IP range is "" or null; the client of Docker 29 takes both for true.
- */
-static const char gwbridge_as_options[] =
-	"{{range .IPAM.Config}}--subnet={{.Subnet}}\n"
-	"{{if gt (len (json .Gateway)) 4}}--gateway={{.Gateway}}\n{{end}}"
-	"{{if gt (len (json .IPRange)) 4}}--ip-range={{.IPRange}}\n{{end}}"
-	"{{range $key, $value := .AuxAddress}}--aux-address={{$key}}={{$value}}\n{{end}}{{end}}"
-	"{{if .Internal}}--internal\n{{end}}"
-	"{{range $key, $value := .Options}}--opt={{$key}}={{$value}}\n{{end}}"
-	"{{range $key, $value := .Labels}}"
-	"--label={{$key}}={{join (split $value \"\\n\") \" \"}}\n{{end}}";
-
-struct install_gwbridge {
-	enum install_state state; /* INSTALL_OUTDATED: without IPv6 */
-	bool has_heddle_label;
-};
-
-static const char *const gwbridge_rm[] = { "docker", "network", "rm", DOCKER_GWBRIDGE, NULL };
-
-/* Finds the state of docker_gwbridge.  The name filter also matches substrings of other names. */
-static int gwbridge_get_state(struct install_gwbridge *g, struct err *e)
-{
-	static const char *const ls[] = { "docker",
-					  "network",
-					  "ls",
-					  "--filter",
-					  "name=" DOCKER_GWBRIDGE,
-					  "--format",
-					  "{{.Name}} {{.IPv6}} {{.Label \"" LABEL "\"}}",
-					  NULL };
-	const size_t len = strlen(DOCKER_GWBRIDGE " ");
-	AUTO_FREE char *text = NULL;
-	int r = run_docker(ls, &text, e);
-
-	g->state = INSTALL_MISSING;
-	for (const char *line = text; line && *line;
-	     line += strcspn(line, "\n"), line += *line == '\n') {
-		if (strncmp(line, DOCKER_GWBRIDGE " ", len) != 0)
-			continue;
-		g->state = strncmp(line + len, "true", 4) == 0 ? INSTALL_UP_TO_DATE
-							       : INSTALL_OUTDATED;
-		g->has_heddle_label = strncmp(line + len, "true ipv6", 9) == 0;
-	}
-
-	return r;
-}
-
-static int gwbridge_check_unused(struct err *e)
-{
-	static const char *const count[] = {
-		"docker",	 "network", "inspect", "--format", "{{len .Containers}}",
-		DOCKER_GWBRIDGE, NULL
-	};
-	AUTO_FREE char *output = NULL;
-	int r = run_docker(count, &output, e);
-
-	if (r < 0 || atoi(output) == 0)
-		return r;
-
-	r = err_msg(e, EBUSY,
-		    "%d containers are on Docker's network " DOCKER_GWBRIDGE
-		    ", which must be recreated",
-		    atoi(output));
-
-	return err_advise_interrupting(e, r, STOPS_CONTAINER, ": ",
-				       "stop them, repeat this command, and start them again");
-}
-
-/* Return: docker_gwbridge_make_request()'s @request as command-line options, owned by the caller. */
-static char *gwbridge_format_options(const json_t *request)
-{
-	const char *subnet = docker_gwbridge_get_subnet(request);
-	const json_t *value;
-	char text[1024] = "";
-	const char *key;
-
-	if (*subnet)
-		text_append(text, sizeof(text), "\n", "--subnet=%s", subnet);
-	json_object_foreach(json_object_get(request, "Options"), key, value)
-		text_append(text, sizeof(text), "\n", "--opt=%s=%s", key, json_string_value(value));
-
-	return xstrdup(text);
-}
-
-/* Return: the lines of @options as the words of a shell command, owned by the caller. */
-static char *quote_options(const char *options)
-{
-	AUTO_FREE char *lines = xstrdup(options);
-	char text[1024] = "", *save = NULL;
-
-	for (char *line = strtok_r(lines, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
-		AUTO_FREE char *word = shell_word_quote(line);
-
-		text_append(text, sizeof(text), " ", "%s", word);
-	}
-
-	return xstrdup(text);
-}
-
-/* Recreates the removed network with its former @options, and adds the outcome to the error @r.  Return: @r. */
-static int gwbridge_restore(const char *options, int r, struct err *e)
-{
-	static const char *const create[] = { "docker", "network", "create", DOCKER_GWBRIDGE,
-					      NULL };
-	AUTO_FREE char *words = quote_options(options);
-	struct err failure = { 0 };
-
-	if (run_docker_with_args(create, options, NULL, &failure) == 0)
-		return err_wrap(e, r,
-				"cannot give " DOCKER_GWBRIDGE
-				" IPv6, so it keeps its former settings");
-	(void)err_advise(&failure, 0, "; ",
-			 "to restore it, run: docker network create %s " DOCKER_GWBRIDGE, words);
-	err_add_line(e, &failure);
-
-	return err_wrap(e, r, "cannot give " DOCKER_GWBRIDGE " IPv6, and cannot restore it");
-}
-
-static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
-{
-	static const char *const inspect[] = { "docker",   "network",		"inspect",
-					       "--format", gwbridge_as_options, DOCKER_GWBRIDGE,
-					       NULL };
-	char subnet[SUBNET_LEN];
-	const char *const create[] = { "docker",	"network", "create",  "--ipv6",
-				       "--subnet",	subnet,	   "--label", gwbridge_label,
-				       DOCKER_GWBRIDGE, NULL };
-	/* The watcher would create the removed network first, without IPv6. */
-	AUTO_FD int lock __attribute__((unused)) = docker_gwbridge_lock(NULL);
-	AUTO_FREE char *options = NULL;
-	AUTO_JSON json_t *request = NULL;
-	struct host_conf host_conf;
-	uint8_t id[5];
-	int r = 0;
-
-	/* A unique local prefix (RFC 4193) with a random 40-bit global ID. */
-	if (getrandom(id, sizeof(id), 0) != sizeof(id))
-		return err_sys(e, errno, "choose an IPv6 subnet");
-	snprintf(subnet, sizeof(subnet), "fd%02x:%02x%02x:%02x%02x::/64", id[0], id[1], id[2],
-		 id[3], id[4]);
-
-	/* An existing network keeps its options. */
-	host_conf_init(&host_conf);
-	if (g->state == INSTALL_MISSING) {
-		r = docker_gwbridge_make_request(&host_conf, &request, e);
-	} else {
-		r = run_docker(inspect, &options, e);
-		if (r == 0)
-			r = gwbridge_check_unused(e);
-		if (r == 0)
-			r = run_docker(gwbridge_rm, NULL, e);
-	}
-	if (r < 0)
-		return r;
-	if (!options)
-		options = gwbridge_format_options(request);
-	r = run_docker_with_args(create, options, NULL, e);
-	docker_gwbridge_release_subnet(&host_conf, request);
-	if (r < 0 && g->state != INSTALL_MISSING)
-		return gwbridge_restore(options, r, e);
-	if (r == 0)
-		g->state = INSTALL_UP_TO_DATE;
-
-	return r;
-}
-
-/* ---- output ------------------------------------------------------------------- */
-
-int install_gwbridge(const struct install_options *o, bool json, struct err *e)
-{
-	static const char *const get_version[] = { "docker", "version", "--format",
-						   "{{.Server.Version}}", NULL };
-	struct install_gwbridge g = { 0 };
-	const char *outcome = "as it should be";
-	AUTO_FREE char *version = NULL;
-	AUTO_JSON json_t *doc = NULL;
-	int r = gwbridge_get_state(&g, e);
-
-	if (r == 0 && o->applies_changes && g.state != INSTALL_UP_TO_DATE) {
-		outcome = "written";
-		r = gwbridge_create_with_ipv6(&g, e);
-	} else if (r == 0 && o->undo && g.has_heddle_label) {
-		outcome = "undone";
-		r = gwbridge_check_unused(e);
-		if (r == 0)
-			r = run_docker(gwbridge_rm, NULL, e);
-		if (r == 0)
-			g.state = INSTALL_MISSING;
-	}
-	if (r < 0)
-		return r;
-
-	if (json) {
-		doc = json_pack("{s:[], s:[], s:[{s:s, s:s}]}", "files", "notes", "networks",
-				"name", DOCKER_GWBRIDGE, "state", install_state_str(g.state));
-		json_dumpf(doc, stdout, JSON_INDENT(2));
-		putchar('\n');
-		return 0;
-	}
-	if (o->applies_changes || o->undo)
-		printf(DOCKER_GWBRIDGE ": %s\n", outcome);
-	else if (g.state == INSTALL_UP_TO_DATE)
-		printf("Docker's network " DOCKER_GWBRIDGE " has IPv6\n");
-	else
-		printf("Docker's network " DOCKER_GWBRIDGE
-		       " %s\nheddle install --engine docker --ipv6 --write creates it with "
-		       "IPv6\n",
-		       g.state == INSTALL_MISSING ? "is missing" : "has no IPv6");
-	if (o->applies_changes && run_docker(get_version, &version, NULL) == 0 &&
-	    atoi(version) < DOCKER_WITH_IPV6_NAT)
-		printf("Docker %.*s masquerades IPv6 only with \"experimental\": true and "
-		       "\"ip6tables\": true in /etc/docker/daemon.json\n",
-		       (int)strcspn(version, "\n"), version);
-
-	return 0;
-}
-
-/* ---- swarm -------------------------------------------------------------------------- */
 
 #define PLUGIN_FILTER ("driver=" SWARM_PLUGIN)
 

@@ -20,9 +20,8 @@ static void set_routed_families(json_t *plugin, const struct driver_options *o)
 }
 
 /* Of the ports at the containers' own addresses, only the published ones stay open. */
-static void close_routed_ports(json_t *doc, const struct driver_options *o)
+static void close_routed_ports(json_t *doc, json_t *firewall, const struct driver_options *o)
 {
-	json_t *firewall = conflist_find_plugin(doc, "firewall");
 	json_t *portmap = conflist_find_plugin(doc, "portmap");
 
 	json_object_set_new(json_object_get(doc, "heddle"), "routesPublished", json_true());
@@ -50,9 +49,9 @@ static bool is_own_subnet(const struct network *net, const char *cidr)
  * Removes the network's own subnets from the start of the list, unless the option's value @named has
  * them.  One that comes later is a hand edit.
  */
-static void close_floating_addresses(json_t *doc, const struct network *net, const char *named)
+static void close_floating_addresses(json_t *firewall, const struct network *net, const char *named)
 {
-	json_t *acl = json_object_get(conflist_find_plugin(doc, "firewall"), "blockRoutedExcept");
+	json_t *acl = json_object_get(firewall, "blockRoutedExcept");
 	AUTO(strlist_clear) struct strlist named_list = { 0 };
 
 	strlist_add_csv(&named_list, named);
@@ -69,6 +68,15 @@ static void close_floating_addresses(json_t *doc, const struct network *net, con
 	}
 }
 
+/* A separate entry needs the key to let published ports past a FORWARD chain that drops. */
+static bool lacks_key_unpublished(const json_t *entry)
+{
+	const struct firewall_conf firewall = firewall_conf_parse(entry);
+
+	return json_object_get(entry, "type") && !json_object_get(entry, "unpublished") &&
+	       !firewall.is_internal && !firewall.uses_iptables;
+}
+
 json_t *conflist_migrate(const json_t *doc, const struct network *net)
 {
 	const struct firewall_conf firewall = conflist_get_firewall(doc);
@@ -77,16 +85,21 @@ json_t *conflist_migrate(const json_t *doc, const struct network *net)
 				       !net->routed_closes_unpublished;
 	AUTO_JSON json_t *copy = NULL;
 	struct driver_options o;
+	json_t *entry;
 
-	if ((!may_be_old_routed && !firewall.block_routed_except) || net->origin != NETWORK_OURS ||
-	    net->scope != NETWORK_LOCAL || !network_is_bridge(net) ||
+	if ((!may_be_old_routed && !firewall.block_routed_except &&
+	     !lacks_key_unpublished(conflist_find_plugin(doc, "firewall"))) ||
+	    net->origin != NETWORK_OURS || net->scope != NETWORK_LOCAL || !network_is_bridge(net) ||
 	    driver_options_parse(net, &o, nullptr) < 0 || o.unpublished_reachable)
 		return nullptr;
 	copy = json_deep_copy(doc);
+	entry = conflist_find_plugin(copy, "firewall");
 	if (may_be_old_routed && (o.routed4 || o.routed6))
-		close_routed_ports(copy, &o);
+		close_routed_ports(copy, entry, &o);
 	if (o.block_routed_except && !conflist_get_firewall(copy).opens_unpublished_ports)
-		close_floating_addresses(copy, net, o.block_routed_except);
+		close_floating_addresses(entry, net, o.block_routed_except);
+	if (lacks_key_unpublished(entry))
+		json_object_set_new(entry, "unpublished", json_string("closed"));
 
 	return json_equal(copy, doc) ? nullptr : MOVE_PTR(copy);
 }

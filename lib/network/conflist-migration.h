@@ -5,6 +5,8 @@
  *	before 2.0.0+20261226	the gateway mode routed opened all ports
  *	2.8.0 and earlier	the list of block-routed-except began with the network's own subnets
  *
+ * A file from before the built-in plugins also gets the key "unpublished", which keeps its published ports open.
+ *
  * Podman's files need no migration, because their plugins are generated at each read.  No I/O.
  */
 #ifndef NETWORK_CONFLIST_MIGRATION_H

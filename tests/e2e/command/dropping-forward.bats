@@ -4,6 +4,7 @@
 # dropping-forward - a conflist for upstream's plugins, on a host whose FORWARD chain drops by default
 #
 # covers: plugins/chained/firewall.c lib/firewall/{coexist/firewall-coexist.*,forward/forward-policy-config.c} host/why/dropping-rule.*
+# covers: lib/network/conflist-migration.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 
@@ -108,6 +109,17 @@ is_closed() { [[ $(count_open_paths "$1" briefly) == 0 ]]; }
 	is_closed 8082
 	run_heddle why outside 203.0.113.1:8082
 	[[ $out == *'"unpublished": "open"'* ]] || fail "why should name the value for a network without a policy"
+}
+
+@test "a network that an old release has stored as a chain keeps its published ports" {
+	both_iptables -P FORWARD DROP
+	heddle_ok network create --disable-dns --ipv6 --subnet 10.74.1.0/24 --subnet fd00:74:1::/64 web
+	as_chain web
+	publish c1 web 8081
+	is_open 8081
+	heddle_ok repair
+	jq_true '.plugins[] | select(.type == "firewall").unpublished == "closed"' <"$CNI_CONF_DIR/zz-heddle-web.conflist"
+	heddle_ok doctor
 }
 
 @test "iptables-legacy gets one rule, before a final drop, and restore-host removes it" {

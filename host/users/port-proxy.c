@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,8 +18,8 @@
 #include "lib/base/memory.h"
 
 #define CHECK_MS  1000 /* between checks that the container is still attached */
-#define BACKLOG	  128
-#define MAX_FLOWS 256 /* UDP clients; a further one replaces the oldest */
+#define BACKLOG	  1024
+#define MAX_FLOWS 256 /* UDP clients; a further one replaces the least recently used */
 
 /* ---- sockets -------------------------------------------------------------------- */
 
@@ -74,50 +75,73 @@ void port_proxy_clear(struct port_proxy *p)
 
 /* ---- connections ------------------------------------------------------------------ */
 
-/* Copy one chunk. Return: false at the end of the stream or after an error. */
-static bool relay_bytes(int from, int to)
+/*
+ * Copy one chunk, and set what the two sockets wait for.  As in heddle-ports, data leaves the queue of @from only
+ * when @to has taken it, so a slow reader does not stop the other direction.  Return: false when this direction has ended.
+ */
+static bool relay_bytes(struct pollfd *from, struct pollfd *to)
 {
-	char bytes[16384];
-	ssize_t n = read(from, bytes, sizeof(bytes)), sent = 0;
+	char bytes[1 << 16];
+	const ssize_t n = recv(from->fd, bytes, sizeof(bytes), MSG_PEEK | MSG_DONTWAIT);
+	const ssize_t sent = n > 0 ? send(to->fd, bytes, (size_t)n, MSG_NOSIGNAL | MSG_DONTWAIT)
+				   : n;
 
-	while (n > 0 && sent < n) {
-		const ssize_t chunk = send(to, bytes + sent, (size_t)(n - sent), MSG_NOSIGNAL);
-
-		if (chunk < 0)
-			return false;
-		sent += chunk;
+	from->events &= ~POLLIN;
+	to->events &= ~POLLOUT;
+	if (n == 0 || (sent < 0 && errno != EAGAIN)) {
+		(void)shutdown(to->fd, SHUT_WR);
+		return false;
 	}
-	if (n <= 0)
-		(void)shutdown(to, SHUT_WR);
+	if (sent > 0)
+		(void)recv(from->fd, bytes, (size_t)sent, MSG_TRUNC);
+	if (sent < n)
+		to->events |= POLLOUT;
+	else
+		from->events |= POLLIN;
 
-	return n > 0;
+	return true;
 }
 
 [[noreturn]] static void proxy_tcp_connection(int client, const struct ip_addr *ip, uint16_t port)
 {
 	struct sockaddr_storage addr;
 	socklen_t len = ip_to_sockaddr(ip, port, &addr);
-	int server = socket(ip->family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	struct pollfd fds[] = { { client, POLLIN, 0 }, { server, POLLIN, 0 } };
+	const int server = socket(ip->family, SOCK_STREAM | SOCK_CLOEXEC, 0), yes = 1;
+	struct pollfd sides[] = { { client, POLLIN }, { server, POLLIN } };
+	bool is_open[] = { true, true };
 
 	if (server < 0 || connect(server, (struct sockaddr *)&addr, len) < 0)
 		_exit(EXIT_FAILURE);
-	while ((fds[0].fd >= 0 || fds[1].fd >= 0) && poll(fds, 2, -1) > 0)
+	for (int i = 0; i < 2; i++) {
+		(void)setsockopt(sides[i].fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
+		(void)setsockopt(sides[i].fd, SOL_SOCKET, SO_KEEPALIVE, &yes, sizeof(yes));
+	}
+	while (is_open[0] || is_open[1]) {
+		struct pollfd ready[] = { sides[0], sides[1] };
+
+		/* A socket that has hung up is always ready. */
 		for (int i = 0; i < 2; i++)
-			if (fds[i].revents &&
-			    !relay_bytes(i ? server : client, i ? client : server))
-				fds[i].fd = -1;
+			if (!ready[i].events)
+				ready[i].fd = -1;
+		if (poll(ready, 2, -1) < 0)
+			break;
+		for (int i = 0; i < 2; i++)
+			if (is_open[i] && ready[ready[i].events & POLLIN ? i : !i].revents)
+				is_open[i] = relay_bytes(&sides[i], &sides[!i]);
+	}
 	_exit(EXIT_SUCCESS);
 }
 
 /* A UDP client.  The socket of flow i to the container follows those of the ports, at n_ports + i. */
 static struct udp_flow {
+	uint64_t last_use; /* of n_datagrams; 0: the flow is free */
 	int port_fd;
 	struct sockaddr_in6 client; /* or a sockaddr_in */
 	/* the address that it has sent to, from which it expects the replies */
 	alignas(struct cmsghdr) char pktinfo[CMSG_SPACE(sizeof(struct in6_pktinfo))];
 } flows[MAX_FLOWS];
-static size_t n_flows; /* ever */
+static size_t n_flows;
+static uint64_t n_datagrams;
 static char datagram[UINT16_MAX];
 
 static struct msghdr make_flow_message(struct udp_flow *flow, struct iovec *iov)
@@ -136,7 +160,7 @@ static struct msghdr make_flow_message(struct udp_flow *flow, struct iovec *iov)
 static void relay_datagram(const struct port_proxy *p, size_t i, const struct ip_addr *ip)
 {
 	struct pollfd *const servers = p->sockets + p->n_ports;
-	struct udp_flow flow = { .port_fd = p->sockets[i].fd };
+	struct udp_flow flow = { .port_fd = p->sockets[i].fd, .last_use = ++n_datagrams };
 	struct iovec iov = { datagram, sizeof(datagram) };
 	struct msghdr m = make_flow_message(&flow, &iov);
 	const ssize_t len = recvmsg(flow.port_fd, &m, 0);
@@ -150,9 +174,14 @@ static void relay_datagram(const struct port_proxy *p, size_t i, const struct ip
 				 memcmp(&flows[k].client, &flow.client, sizeof(flow.client)) != 0))
 		k++;
 	if (k == MAX_FLOWS) {
-		k = n_flows % MAX_FLOWS;
-		if (n_flows++ >= MAX_FLOWS)
+		k = 0;
+		for (size_t other = 1; other < MAX_FLOWS; other++)
+			if (flows[other].last_use < flows[k].last_use)
+				k = other;
+		if (k < n_flows)
 			cleanup_fd(&servers[k].fd);
+		else
+			n_flows++;
 		servers[k] = (struct pollfd){
 			socket(ip->family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), POLLIN
 		};
@@ -168,6 +197,7 @@ static void relay_reply(int server, struct udp_flow *flow)
 	struct iovec iov = { datagram, (size_t)len };
 	const struct msghdr m = make_flow_message(flow, &iov);
 
+	flow->last_use = ++n_datagrams;
 	if (len >= 0)
 		(void)sendmsg(flow->port_fd, &m, 0);
 }
@@ -259,7 +289,7 @@ int port_proxy_spawn(const struct port_proxy *p, const struct port_proxy_target 
 		while (recv(p->sockets[i].fd, datagram, 1, 0) >= 0)
 			;
 	while (is_container_attached(target)) {
-		const size_t n_servers = n_flows < MAX_FLOWS ? n_flows : MAX_FLOWS;
+		const size_t n_servers = n_flows;
 		const int ready = poll(p->sockets, p->n_ports + n_servers, CHECK_MS);
 
 		for (size_t k = 0; ready > 0 && k < n_servers; k++)

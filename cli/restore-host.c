@@ -110,7 +110,7 @@ static int remove_bridges(const struct store *s, struct err *e)
 
 static int remove_mark_accept_rules(struct err *e)
 {
-	static const char *const chains[] = { "FORWARD", "INPUT" };
+	static const char *const chains[] = { "FORWARD", "INPUT", "OUTPUT" };
 	AUTO(nl_closep) struct nl *nft = NULL;
 	struct err step_error;
 	uint32_t mark;

@@ -89,9 +89,11 @@ its clients (see CONDITIONS), the port stays closed until you run *heddle repair
 	  open at that address too, except to packets from other bridges. heddle's Podman driver sets it.
 	- *inputRules*: true in all mappings if the host's input rules are to decide. DNAT then serves only the host itself, and heddle-ports
 	  relays other clients' TCP and UDP, whatever the forward rules say. It needs the built-in portmap with nftables, and has no
-	  effect with conditions or an enforced _ingress_ ACL. heddle's drivers set it for Podman's _firewall_driver = "none"_ and for
+	  effect with conditions or an _ingress_ ACL. heddle's drivers set it for Podman's _firewall_driver = "none"_ and for
 	  Docker's _"iptables": false_.
 	- *inputRulesIPv6*: the same for IPv6 clients alone. *heddle-docker*(8) sets it for _"ip6tables": false_.
+	- *listRestricts*: true in all mappings, with either of these keys, if a client must pass the network's ingress allow-list as well as
+	  the input rules. Without it, that list decides alone. heddle's drivers set it.
 
 *hostIP* (string, default: all addresses)
 	The default for mappings that have no _hostIP_.
@@ -180,7 +182,7 @@ DNAT cannot handle every client. heddle-ports, a userspace relay similar to dock
 - clients that connect to ::1 or to a link-local address
 - broadcasts to a UDP port
 - clients that connect to 127.0.0.1 while _route_localnet_ is off
-- other clients than the host itself, at a mapping with *inputRules*
+- other clients than the host itself, at a mapping with *inputRules* or a port of *heddle-users*(8)
 
 The relay serves ports that are published on all addresses or have *inputRules*, and clients of 127.0.0.1 or ::1 also at a port that is published only there. If an
 IPv4-only container publishes a port on :: or on one IPv6 address, the relay serves IPv6 clients only, and only at that address.
@@ -191,15 +193,17 @@ When the relay serves a client on the host itself, the container sees the host's
 
 ## Clients outside the host
 
-To the container, relayed connections from other machines and containers appear to come from *192.0.0.8*, the IPv4 dummy address of
-RFC 7600.
-A link-local client of a container that has IPv6 appears as 100:0:0:1::8. The container replies through its default route on the network
+At a mapping with *inputRules* and at a user's port, the container sees the client's own address. All other relayed clients appear to
+come from *192.0.0.8*, the IPv4 dummy address of RFC 7600, or from 100:0:0:1::8. So do link-local clients, clients on one of the
+container's own subnets, IPv6 clients that are relayed to IPv4, and all clients if heddle-ports runs in a user namespace. The container replies through its default route on the network
 that publishes the port.
 
 The host's firewall must accept the published port in INPUT, as it would for a local process. Outside clients are not relayed:
 
 - into or out of an internal network, or between the containers of an isolated network, unless it has _hairpin_ and its bridge has other machines
 - to a container with an _ingress_ ACL, or from a network with an _egress_ ACL
+- under an ingress allow-list, unless the mapping has *listRestricts*; even then not broadcasts, link-local clients, or IPv6 clients of an
+  IPv4-only container
 - while any of the administrator's rules can drop forwarded packets, unless *relay* is "force", *relayLenient* is set, or the
   mapping has *inputRules*
 - over IPv6 if portmap runs as a separate plugin in a chain, unless *relay* is "auto" or "force"
@@ -214,17 +218,23 @@ forbids a relayed connection also closes it.
 [[ *Outside clients*
 :< *TCP connections*
 :< *UDP flows*
-|  per address
-:  512
-:  512
-|  per IPv6 /64
+|  per address and port
+:  8192
 :  2048
-:  2048
-|  in total
+|  per IPv6 /64 and port
+:  12288
+:  3072
+|  per port
 :  16384
 :  4096
+|  for all ports of one user, or of root
+:  24576
+:  6144
+|  in total
+:  32768
+:  8192
 
-Each limit counts the connections or flows to all published ports together. The limits are lower if the hard limit on open files is below 65536.
+The limits are lower in proportion if the hard limit on open files is below 131072 for TCP, or 65536 for UDP.
 
 A new TCP connection that exceeds a limit is reset, and the relay logs that at most once a minute.
 A new UDP flow that exceeds a limit replaces the least recently used flow. UDP flows expire after 90 idle seconds, or as soon as their

@@ -117,6 +117,9 @@ A sysctl is restored only if it still has heddle's value and its previous value 
 *ip address: 169.254.53.53 and fd53:6865:6464:6c65::53 on lo*
 	heddle-names answers containers' DNS queries at these addresses.
 
+*ip route: local 169.254.53.56 and fd53:6865:6464:6c65::56*
+	They lead containers' replies to heddle-ports, where it connects from its clients' addresses.
+
 *ip route: unreachable routes for encrypted networks, and for the addresses inside the cluster's WireGuard tunnel*
 	Packets of encrypted networks and of the tunnel must not leave by the default route.
 

@@ -58,10 +58,11 @@ configures in its namespace (*spoofchk* in *heddle-firewall*(8)).
 
 With *podman run -p*, Podman listens on the host port as it does without heddle. With *heddle attach -p*, which does not need Podman 5, a process that runs as the user
 listens on the host port until the container exits or is detached. Either listener is the user's _proxy_.
-While the user has a listener on the port and no other user does, heddle forwards connections straight to the
-container with DNAT. The container therefore sees the client's real address. A user cannot take over a port that the host already forwards,
-whether to one of root's containers or by any other NAT rule. Podman still proxies connections to 127.0.0.1, and some that arrive just as the
-container starts. While any rule or policy of the input hook can drop a packet, the proxy serves all clients but the host itself.
+While the user has a listener on the port and no other user does, *heddle-ports* relays other machines and containers
+to the container, whatever the option *relay* says. They pass the host's input rules, and the container sees their addresses, as
+*heddle-portmap*(8) describes. If heddle-ports is not running, they are refused until heddle-users has started it again. A user cannot take over a port that the host already forwards,
+whether to one of root's containers or by any other NAT rule. The proxy still serves connections to 127.0.0.1, broadcasts, ports on an internal
+network, clients that arrive just as the container starts, and all clients while the service is stopped.
 
 Under an ingress allow-list, these clients are refused by TCP and UDP, *even if they are listed*:
 
@@ -69,10 +70,10 @@ Under an ingress allow-list, these clients are refused by TCP and UDP, *even if 
 - IPv6 clients of a port that is published at 0.0.0.0, and IPv4 clients of one at ::.
 
 For a container on several networks, the list of the network on which *heddle ps* shows the port applies, and any network's list can close the proxy.
-A hand-written _ingress_ ACL (*heddle-firewall*(8)) closes the proxy to all but the host.
+A hand-written _ingress_ ACL (*heddle-firewall*(8)) closes the port to all but the host.
 
 While the service is stopped, its process *users-keeper* keeps restricted ports closed. It exits with the last container that has a published port.
-Both restore their rules after a flush, and replace those of a saved ruleset. If the service is killed, its DNAT expires within 10 seconds, and
+Both restore their rules after a flush, and replace those of a saved ruleset. If the service is killed, its forwarding expires within 10 seconds, and
 restricted ports stay closed.
 
 ## Names

@@ -48,6 +48,7 @@ static const struct protection {
 	{ "inet heddle loopback", "the protection of 127.0.0.0/8", .is_default = true },
 	{ "inet heddle allow_postrouting", SECOND_TEST },
 	{ "inet heddle allow_*_second_in", SECOND_TEST },
+	{ "inet heddle allow_*_relayed_in", "the ingress list of relayed ports" },
 	{ "inet heddle allow_*_recheck_*", SECOND_TEST },
 	{ "inet heddle allow_*_drop_*", SECOND_TEST },
 	{ "inet heddle allow_*_published", EGRESS_LIST },

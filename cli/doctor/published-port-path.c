@@ -226,7 +226,7 @@ static void check_default_drop(struct prober *p, struct why *w, enum cause cause
 			      portmappings_proto_name(w->proto));
 }
 
-/* Return: whether heddle-ports relays @client to the IPv4 address and port @ret. */
+/* Return: whether heddle-ports relays @client to @ret, in place of DNAT. */
 static bool find_relay_target(const struct prober *p, const struct ip_addr *client,
 			      struct relay_target *ret)
 {
@@ -241,7 +241,7 @@ static bool find_relay_target(const struct prober *p, const struct ip_addr *clie
 	return filter >= 0 &&
 	       relay_find_container_target(p->doctor->nft, p->doctor->route_nl, &relayed,
 					   filter > 0, ret) == 0 &&
-	       ret->ip.family == AF_INET;
+	       (ret->obeys_input_rules || ret->ip.family != p->family);
 }
 
 /* Probe the relay's own connection, from this host to the container. */
@@ -253,7 +253,9 @@ static int probe_from_relay(struct prober *p, const struct inventory_endpoint *e
 
 	w.dnat_ip = target->ip;
 	w.dnat_port = target->port;
+	w.obeys_input_rules = target->obeys_input_rules;
 	w = why_get_last_leg(&w);
+	w.probe_priority = target->obeys_input_rules ? RULESET_RELAY_FROM_OUTSIDE : 0;
 	why_prepare_probe(&w);
 	r = why_send_probe(&w.probe_packet, e);
 	if (r == 0)
@@ -327,7 +329,8 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 				const struct port_mapping *port, struct err *e)
 {
 	const struct network *net = store_network_by_name(&p->doctor->store, ep->network);
-	const bool needs_relay = !inventory_find_ip(ep, p->family);
+	const bool has_address = inventory_find_ip(ep, p->family);
+	bool needs_relay;
 	struct ip_addr clients[PEERS_MAX_CLIENTS];
 	const size_t n_clients = peers_list_clients(p->doctor, net, &p->uplink_ip, port, clients);
 	struct relay_target target = { 0 };
@@ -337,9 +340,10 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 	w->target_ip = ip_is_unspecified(&port->host_ip) ? p->uplink_ip : port->host_ip;
 	w->target_port = port->host_port;
 	w->proto = port->proto;
-	if (n_clients == 0 ||
-	    route_is_local_address(p->doctor->route_nl, &w->target_ip, NULL) <= 0 ||
-	    (needs_relay && !find_relay_target(p, &clients[0], &target)))
+	if (n_clients == 0 || route_is_local_address(p->doctor->route_nl, &w->target_ip, NULL) <= 0)
+		return 0;
+	needs_relay = find_relay_target(p, &clients[0], &target);
+	if (!needs_relay && !has_address)
 		return 0;
 	/* The port may have no users over IPv6, or none at the address picked from a list. */
 	p->doctor->demotes_findings_to_notes =
@@ -435,10 +439,39 @@ static int check_ports_of_family(struct doctor *d, const struct sample *s, uint8
 	return r;
 }
 
+/* The containers that 3.0.0 has started without their engine's firewall. */
+static void check_list_in_place_of_input_rules(struct doctor *d,
+					       const struct inventory_endpoint *ep)
+{
+	const struct network *net = store_network_by_name(&d->store, ep->network);
+	char text[128] = "";
+	size_t n = 0, len = 0;
+	AUTO_FREE struct port_mapping *ports = inventory_published_ports(ep, &n);
+
+	if (ep->state != INVENTORY_ALIVE || !net ||
+	    !conflist_get_firewall(net->conflist).ingress.is_enforced_allow_list)
+		return;
+	for (size_t i = 0; i < n && len < sizeof(text); i++) {
+		char port[16];
+
+		snprintf(port, sizeof(port), " %u/%s", ports[i].host_port,
+			 portmappings_proto_name(ports[i].proto));
+		if (ports[i].obeys_input_rules && !ports[i].list_only_restricts &&
+		    !strstr(text, port))
+			len += (size_t)snprintf(text + len, sizeof(text) - len, "%s",
+						len + 20 < sizeof(text) ? port : " ...");
+	}
+	if (len > 0)
+		doctor_report(d, CAUSE_LIST_REPLACES_INPUT_RULES, ep->network, ep->display_name,
+			      text + 1);
+}
+
 int check_published_port_paths(struct doctor *d, const struct sample *s, struct err *e)
 {
 	const int r = check_ports_of_family(d, s, AF_INET, e);
 
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++)
+		check_list_in_place_of_input_rules(d, d->inventory.endpoints[i]);
 	if (r < 0 || doctor_has_error(d, NULL))
 		return r;
 

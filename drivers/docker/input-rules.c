@@ -44,6 +44,9 @@ void input_rules_mark_mappings(struct port_mapping *ports, size_t n, const json_
 	const struct port_mapping marks = n_old > 0 ? old[0] : read_marks_from_dockerd();
 
 	for (size_t i = 0; i < n; i++) {
+		ports[i].list_only_restricts = n_old > 0 ? marks.list_only_restricts
+							 : marks.obeys_input_rules ||
+								   marks.ipv6_obeys_input_rules;
 		ports[i].obeys_input_rules = marks.obeys_input_rules;
 		ports[i].ipv6_obeys_input_rules = marks.ipv6_obeys_input_rules;
 	}

@@ -116,6 +116,7 @@ void port_spec_append_mapping(const struct port_spec *spec, uint16_t host_port, 
 		.engine_forwards_without_dnat = spec->engine_forwards_without_dnat,
 		.obeys_input_rules = spec->obeys_input_rules,
 		.ipv6_obeys_input_rules = spec->ipv6_obeys_input_rules,
+		.list_only_restricts = spec->obeys_input_rules || spec->ipv6_obeys_input_rules,
 	};
 
 	(void)json_array_append_new(list, port_mapping_to_json(&mapping));

@@ -253,7 +253,8 @@ static bool has_pod_ports(const struct inventory_endpoint *ep)
 	return false;
 }
 
-static bool has_host_only_conditions(const struct inventory_endpoint *ep, uint8_t family)
+/* Return: the name of the chain, borrowed from @ep; or NULL. */
+static const char *find_host_only_conditions(const struct inventory_endpoint *ep, uint8_t family)
 {
 	for (size_t i = 0; i < ep->nft_elements.count; i++) {
 		const struct owned_element *element = &ep->nft_elements.list[i];
@@ -262,10 +263,10 @@ static bool has_host_only_conditions(const struct inventory_endpoint *ep, uint8_
 
 		if (element->set->data[0] == NFT_TYPE_GOTO && is6 == (family == AF_INET6) &&
 		    port_conditions_is_host_only_chain((const char *)element->data.bytes))
-			return true;
+			return (const char *)element->data.bytes;
 	}
 
-	return false;
+	return NULL;
 }
 
 /* Return: the "portMappings" of @ep, owned by the caller. */
@@ -275,8 +276,8 @@ static json_t *make_port_mappings(const struct inventory_endpoint *ep, const str
 	const bool has_default_host_ip =
 		*json_text(conflist_find_plugin(net->conflist, "portmap"), "hostIP");
 	const bool is_pod = has_pod_ports(ep);
-	const bool is_host_only4 = has_host_only_conditions(ep, AF_INET);
-	const bool is_host_only6 = has_host_only_conditions(ep, AF_INET6);
+	const char *host_only4 = find_host_only_conditions(ep, AF_INET);
+	const char *host_only6 = find_host_only_conditions(ep, AF_INET6);
 	json_t *mappings = json_array();
 	size_t n_ports;
 	AUTO_FREE struct port_mapping *ports = port_mapping_list_from_json(ep->ports, &n_ports);
@@ -284,8 +285,9 @@ static json_t *make_port_mappings(const struct inventory_endpoint *ep, const str
 	for (struct port_mapping *port = ports; port < ports + n_ports; port++) {
 		port->reserved_by_engine |= ports_reserved_by_dockerd;
 		port->is_pod_port |= is_pod;
-		port->obeys_input_rules |= is_host_only4;
-		port->ipv6_obeys_input_rules |= is_host_only6 && !is_host_only4;
+		port->obeys_input_rules |= host_only4 != NULL;
+		port->ipv6_obeys_input_rules |= host_only6 && !host_only4;
+		port->list_only_restricts |= port_conditions_chain_marks_clients(host_only4 ?: host_only6 ?: "");
 		/* Without an address, the port would move from all addresses to the network's default. */
 		if (has_default_host_ip && !ip_is_set(&port->host_ip)) {
 			port->host_ip.family = AF_INET;

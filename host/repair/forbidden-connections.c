@@ -18,6 +18,7 @@
 #include "lib/cni/firewall-keys.h"
 #include "lib/firewall/conntrack/conntrack.h"
 #include "lib/firewall/elements/owned-nft-elements.h"
+#include "lib/firewall/ports/port-relay-policy.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
@@ -55,6 +56,7 @@ struct policy {
 /* One dump of the conntrack table, and what its networks share. */
 struct sweep {
 	const struct store *store;
+	struct nl *nft;
 	struct addr_list host_addrs;
 	struct owned_elements lan_bridges, admitted; /* the latter only with these or icc-except */
 	struct connection_search *searches;
@@ -338,6 +340,23 @@ static struct connection_end classify_end(const struct connection_search *s,
 	return end;
 }
 
+/* Whether @c is for a port at which heddle-ports relays to the network, from a client that its list lacks. */
+static bool is_unlisted_relay_client(const struct connection_search *s, const struct connection *c)
+{
+	const struct relay_client client = { c->proto, c->client.addr, c->orig_dst, c->orig_dport,
+					     true };
+	struct relay_target target;
+
+	return s->policy.firewall.ingress.is_enforced_allow_list && c->server.kind == END_HOST &&
+	       c->client.kind != END_HOST && c->client.kind != END_NETWORK &&
+	       relay_find_container_target(s->sweep->nft, s->lists.route_nl, &client, false,
+					   &target) == 0 &&
+	       is_container_of(s, s->net, &target.ip) &&
+	       enforced_lists_forbid_ingress(&s->lists, &c->orig_dst,
+					     (struct allow_flow){ c->client.addr, c->proto,
+								  c->orig_dport });
+}
+
 static bool is_entry_forbidden(const struct connection_search *s,
 			       const struct conntrack_entry *entry)
 {
@@ -350,7 +369,12 @@ static bool is_entry_forbidden(const struct connection_search *s,
 				      .is_dnat = entry->status & IPS_DST_NAT,
 				      .is_related = entry->status & IPS_EXPECTED };
 
-	return is_forbidden(&s->policy, &c) || is_cut_by_allow_list(s, &c) || is_cut_by_acl(s, &c);
+	/* The relay's own connection only looks like its client's. */
+	if (!c.is_dnat && (entry->mark & RULESET_RELAY_CT_MARK) == RULESET_RELAY_CT_MARK)
+		return false;
+
+	return is_forbidden(&s->policy, &c) || is_cut_by_allow_list(s, &c) ||
+	       is_cut_by_acl(s, &c) || is_unlisted_relay_client(s, &c);
 }
 
 static int queue_if_forbidden(const struct nlmsghdr *nlh, void *data)
@@ -433,6 +457,7 @@ int forbidden_connections_cut(const struct store *s, const struct network *const
 		r = nl_open(NETLINK_NETFILTER, &ct, e);
 	if (r < 0)
 		return r;
+	sweep.nft = nft;
 	sweep.searches = xcalloc(n, sizeof(*sweep.searches));
 	for (size_t i = 0; i < n; i++) {
 		struct err why = { 0 };

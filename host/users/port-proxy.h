@@ -2,10 +2,10 @@
 /*
  * port-proxy - unprivileged userspace proxy for a rootless container's published ports
  *
- * It does what rootlessport does for `podman run -p`. While it listens, heddle-users DNATs
- * connections to the container (libexec/users/port-forward.h). It proxies the remaining clients
- * itself: those of 127.0.0.1, and all while there is no DNAT. It exits when the
- * container's interface is gone.
+ * It does what rootlessport does for `podman run -p`. While it listens, heddle-users forwards
+ * the port to the container (libexec/users/port-forward.h). It proxies the remaining clients
+ * itself: those of 127.0.0.1, those of an internal network's port, and all while heddle-users is stopped.
+ * It exits when the container's interface is gone.
  */
 #ifndef USERS_PORT_PROXY_H
 #define USERS_PORT_PROXY_H

@@ -13,6 +13,7 @@
 #include "lib/firewall/coexist/forward-drop-search.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/ports/port-relay-policy.h"
+#include "lib/firewall/ports/rootless-rules.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 
@@ -42,8 +43,13 @@ bool diagnose_ipv6_relay(struct why *w, const struct inventory_endpoint *ep, str
 	int r;
 
 	*ret_ip = (struct ip_addr){ 0 };
+	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0)
+		return false;
+	w->obeys_input_rules |= client.is_from_outside_host &&
+				rootless_find_port(nft, &client.dst, client.proto,
+						   client.published_port, false,
+						   &(struct nft_elem){ 0 }) > 0;
 	if ((w->target_ip.family != AF_INET6 && !w->obeys_input_rules) ||
-	    nl_open(NETLINK_NETFILTER, &nft, NULL) < 0 ||
 	    nl_open(NETLINK_ROUTE, &route_nl, NULL) < 0)
 		return false;
 	is_filtered = forward_filter_find_drop(nft, chain, NULL) > 0;

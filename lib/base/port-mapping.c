@@ -73,6 +73,7 @@ int port_mapping_from_json(const struct jnode *entry, struct port_mapping *ret, 
 		{ "direct", JN_BOOL, MEMBER(engine_forwards_without_dnat) },
 		{ "inputRules", JN_BOOL, MEMBER(obeys_input_rules) },
 		{ "inputRulesIPv6", JN_BOOL, MEMBER(ipv6_obeys_input_rules) },
+		{ "listRestricts", JN_BOOL, MEMBER(list_only_restricts) },
 		{ 0 },
 	};
 	struct port_mapping port = { .proto = IPPROTO_TCP };
@@ -115,6 +116,7 @@ json_t *port_mapping_to_json(const struct port_mapping *port)
 	set_flag_if(entry, "afterServices", port->is_pod_port);
 	set_flag_if(entry, "inputRules", port->obeys_input_rules);
 	set_flag_if(entry, "inputRulesIPv6", port->ipv6_obeys_input_rules);
+	set_flag_if(entry, "listRestricts", port->list_only_restricts);
 
 	return entry;
 }

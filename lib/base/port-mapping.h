@@ -41,6 +41,8 @@ struct port_mapping {
 	bool obeys_input_rules;
 	/* "inputRulesIPv6": the same for IPv6 alone; portmappings_parse() maps it to @obeys_input_rules */
 	bool ipv6_obeys_input_rules;
+	/* "listRestricts": with either, an ingress allow-list does not replace the input rules, as it did in 3.0.0 */
+	bool list_only_restricts;
 };
 
 /* Parses one entry, and ignores unknown keys.  Return: 0; -EINVAL with the bad value's path. */

@@ -162,6 +162,20 @@ int addr_each(struct nl *nl, int index, int (*fn)(const struct addr *addr, void 
 	return nl_query(nl, parse_addr_message, &walk, e);
 }
 
+int addr_each_in_netns(struct nl *nl, int nsid, int (*fn)(const struct addr *addr, void *data),
+		       void *data, struct err *e)
+{
+	AUTO(key_set_clear) struct key_set seen = { 0 };
+	struct addr_walk_state walk = { .seen = &seen, .fn = fn, .data = data };
+	struct nlmsghdr *req = nl_put(nl, RTM_GETADDR, NLM_F_DUMP, "list a container's addresses");
+
+	(void)mnl_nlmsg_put_extra_header(req, sizeof(struct ifaddrmsg));
+	if (nsid >= 0)
+		mnl_attr_put_u32(req, IFA_TARGET_NETNSID, (uint32_t)nsid);
+
+	return nl_query(nl, parse_addr_message, &walk, e);
+}
+
 static int addr_list_append(const struct addr *addr, void *data)
 {
 	struct addr_list *l = data;

@@ -83,6 +83,10 @@ int addr_ensure(struct nl *nl, int index, struct addr_wanted *wanted, size_t n, 
 int addr_each(struct nl *nl, int index, int (*fn)(const struct addr *addr, void *data), void *data,
 	      struct err *e);
 
+/* As addr_each(), for all interfaces of the namespace that has the @nsid in that of @nl; -1: that one itself. */
+int addr_each_in_netns(struct nl *nl, int nsid, int (*fn)(const struct addr *addr, void *data),
+		       void *data, struct err *e);
+
 /* As addr_each(), into a list that addr_list_clear() frees. */
 struct addr_list {
 	struct addr *list;

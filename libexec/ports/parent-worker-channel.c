@@ -59,9 +59,10 @@ void message_close_fds(struct message *m)
 	}
 }
 
-int worker_request_from_parent(struct worker *w, enum message_kind kind, struct flow_id *id)
+int worker_request_from_parent(struct flow *f, enum message_kind kind)
 {
-	struct message m = { .kind = kind, .id = *id, .fds = { -1, -1 } };
+	const struct worker *w = f->worker;
+	struct message m = { .kind = kind, .result = f->user, .id = f->id, .fds = { -1, -1 } };
 	int r = channel_send_message(w->parent_channel, &m);
 
 	if (r < 0)
@@ -69,10 +70,11 @@ int worker_request_from_parent(struct worker *w, enum message_kind kind, struct 
 	r = channel_receive_message(w->parent_channel, &m);
 	if (r < 0)
 		return r;
-	r = m.error;
+	r = m.result;
 	if (r < 0)
 		return r;
-	id->container_addr = m.id.container_addr;
+	f->id.container_addr = m.id.container_addr;
+	f->user = r;
 
 	return kind == MESSAGE_CONNECT ? m.fds[0] : 0;
 }

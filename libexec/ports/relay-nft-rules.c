@@ -20,10 +20,13 @@
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/cni/attachment-liveness.h"
 #include "lib/firewall/coexist/forward-drop-search.h"
+#include "lib/firewall/ports/port-conditions.h"
+#include "lib/firewall/ports/rootless-rules.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -36,7 +39,7 @@
 
 struct published_links {
 	struct published_link *links;
-	size_t n_links, capacity;
+	size_t n_links, capacity, n_containers;
 	bool has_live_container; /* a container has its interface on this host */
 };
 
@@ -57,6 +60,7 @@ static int record_published_port_owner(const struct nft_elem *elem, void *data)
 	struct published_links *found = data;
 	const char *name = (const char *)elem->key.bytes + elem->key.len - IFNAMSIZ;
 
+	found->n_containers++;
 	found->has_live_container = found->has_live_container ||
 				    liveness_check(&query, NULL) != LIVENESS_DEAD;
 	if (find_link_by_name(found->links, found->n_links, name))
@@ -93,11 +97,36 @@ static void unwatch_unlisted_links(struct rules *rules, const struct published_l
 	}
 }
 
-bool relay_rules_are_needed(struct rules *rules)
+static int note_host_only_port(const struct nft_elem *elem, void *data)
 {
-	struct published_links current = { 0 };
+	*(bool *)data |= port_conditions_is_host_only_chain((const char *)elem->data.bytes);
+
+	return 0;
+}
+
+static bool has_host_only_port(struct nl *nft)
+{
+	static const struct nft_set *const maps[] = { RULESET_BOTH_FAMILIES(port_conditions),
+						      RULESET_BOTH_FAMILIES(hostport_conditions) };
+	bool found = false;
+
+	for (size_t i = 0; !found && i < ARRAY_SIZE(maps); i++)
+		(void)nft_dump_elems_complete(nft, maps[i], note_host_only_port, &found, NULL);
+
+	return found;
+}
+
+/* Replace the links of @rules by those of @current and of today's ports.  Return: as relay_rules_are_needed(). */
+static bool read_published_links(struct rules *rules, struct published_links current)
+{
 	int result = -ERESTART, tries = 0;
 
+	for (size_t i = 0; rootless_container_sets[i]; i++)
+		(void)nft_dump_elems_complete(rules->nft, rootless_container_sets[i],
+					      record_published_port_owner, &current, NULL);
+	if (current.n_containers > 0)
+		rules->keeps_users_until_ms = clock_ms() + ROOTLESS_TIMEOUT_S * INT64_C(1000);
+	rules->has_input_ports = current.n_containers > 0 || has_host_only_port(rules->nft);
 	while (nft_should_retry(&result, &tries, NULL)) {
 		result = nft_dump_elems(rules->nft, &ruleset_publishing_ips4,
 					record_published_port_owner, &current, NULL);
@@ -118,7 +147,22 @@ bool relay_rules_are_needed(struct rules *rules)
 	rules->published_links = current.links;
 	rules->n_published_links = current.n_links;
 
-	return current.has_live_container || result < 0;
+	return current.has_live_container || result < 0 || clock_ms() < rules->keeps_users_until_ms;
+}
+
+bool relay_rules_are_needed(struct rules *rules)
+{
+	return read_published_links(rules, (struct published_links){ 0 });
+}
+
+void relay_rules_add_new_links(struct rules *rules)
+{
+	const size_t n = rules->n_published_links;
+	struct published_links kept = { xcalloc(n + 1, sizeof(*kept.links)), n, n + 1 };
+
+	for (size_t i = 0; i < n; i++)
+		kept.links[i] = rules->published_links[i];
+	(void)read_published_links(rules, kept);
 }
 
 /* ---- the relay's own sets ------------------------------------------------------------------ */

@@ -11,8 +11,8 @@
 
 #define TICK_S	  1.0
 #define RECHECK_S 0.01	/* between two batches */
-#define MAX_TCP	  16384 /* connections of outside clients */
-#define MAX_UDP	  4096	/* flows of outside clients; the host's own get as many again */
+#define MAX_TCP	  32768 /* connections of outside clients */
+#define MAX_UDP	  8192	/* flows of outside clients; the host's own get as many again */
 
 /* ---- limits -------------------------------------------------------------------------------- */
 
@@ -115,11 +115,12 @@ static void adopt_inherited_flows(struct worker *w)
 {
 	for (size_t i = 0; i < w->sockets.n_inherited_flows; i++) {
 		const struct message *m = &w->sockets.inherited_flows[i];
+		const struct flow flow = { .worker = w, .id = m->id, .user = m->result };
 
 		if (m->id.proto == IPPROTO_TCP)
-			tcp_relay_adopt_connection(w, &m->id, m->fds[0], m->fds[1]);
+			tcp_relay_adopt_connection(&flow, m->fds[0], m->fds[1]);
 		else
-			udp_relay_adopt_flow(w, &m->id, m->fds[0]);
+			udp_relay_adopt_flow(&flow, m->fds[0]);
 	}
 	free(w->sockets.inherited_flows);
 	w->sockets.inherited_flows = NULL;

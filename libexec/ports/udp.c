@@ -43,7 +43,7 @@ static void close_udp_flow(struct udp_flow *f)
 
 	ev_io_stop(w->loop, &f->readable);
 	close(f->fd);
-	TAILQ_REMOVE(&w->udp_flows.list, &f->flow, list);
+	flow_lru_remove(&w->udp_flows, &f->flow);
 	free(f->first_datagram);
 	free(f);
 }
@@ -52,14 +52,14 @@ static void close_udp_flow(struct udp_flow *f)
 static bool revalidate_udp_flow(struct udp_flow *f)
 {
 	const unsigned int generation = f->flow.worker->generations->ruleset;
-	struct flow_id id = f->flow.id;
+	struct flow now = f->flow;
 	int r;
 
 	if (f->generation == generation)
 		return true;
-	r = worker_request_from_parent(f->flow.worker, MESSAGE_LOOKUP, &id);
+	r = worker_request_from_parent(&now, MESSAGE_LOOKUP);
 	if (r == -EPIPE ||
-	    (r == 0 && is_same_address(&id.container_addr, &f->flow.id.container_addr))) {
+	    (r == 0 && is_same_address(&now.id.container_addr, &f->flow.id.container_addr))) {
 		f->generation = generation;
 		return true;
 	}
@@ -101,20 +101,19 @@ static void send_udp_reply_to_client(const struct udp_flow *f, size_t len)
 /* The container has refused a datagram over IPv6: its server may listen on 0.0.0.0 only. */
 static void retry_udp_flow_over_ipv4(struct udp_flow *f)
 {
-	struct worker *w = f->flow.worker;
-	struct flow_id id = f->flow.id;
+	struct flow flow = f->flow;
 	int fd;
 
-	id.container_refused_ipv6 = true;
-	if (id.container_addr.any.sa_family != AF_INET6)
+	flow.id.container_refused_ipv6 = true;
+	if (flow.id.container_addr.any.sa_family != AF_INET6)
 		return;
-	fd = worker_request_from_parent(w, MESSAGE_CONNECT, &id);
+	fd = worker_request_from_parent(&flow, MESSAGE_CONNECT);
 	if (fd < 0)
 		return;
 	if (f->first_datagram)
 		(void)send(fd, f->first_datagram, f->first_len, MSG_NOSIGNAL);
 	close_udp_flow(f);
-	udp_relay_adopt_flow(w, &id, fd);
+	udp_relay_adopt_flow(&flow, fd);
 }
 
 static void on_container_udp_reply(struct ev_loop *, ev_io *io, int)
@@ -160,14 +159,14 @@ static struct in_addr find_reply_source_address(const struct flow_id *id)
 	return local.ip4.sin_addr;
 }
 
-static struct udp_flow *add_udp_flow(struct worker *w, const struct flow_id *id, int fd,
-				     unsigned int generation)
+static struct udp_flow *add_udp_flow(const struct flow *flow, int fd, unsigned int generation)
 {
+	struct worker *w = flow->worker;
 	struct udp_flow *f = xcalloc(1, sizeof(*f));
 
-	f->flow = (struct flow){ .worker = w, .id = *id };
+	f->flow = *flow;
 	f->fd = fd;
-	f->source = find_reply_source_address(id);
+	f->source = find_reply_source_address(&flow->id);
 	f->generation = generation;
 	ev_io_init(&f->readable, on_container_udp_reply, fd, EV_READ);
 	f->readable.data = f;
@@ -177,25 +176,26 @@ static struct udp_flow *add_udp_flow(struct worker *w, const struct flow_id *id,
 	return f;
 }
 
-void udp_relay_adopt_flow(struct worker *w, const struct flow_id *id, int container_fd)
+void udp_relay_adopt_flow(const struct flow *flow, int container_fd)
 {
-	(void)add_udp_flow(w, id, container_fd, w->generations->ruleset - 1);
+	(void)add_udp_flow(flow, container_fd, flow->worker->generations->ruleset - 1);
 }
 
 /* Open a flow for the @len bytes in the worker's buffer.  Return: NULL if the client is refused. */
-static struct udp_flow *open_udp_flow(struct worker *w, struct flow_id *id, size_t len)
+static struct udp_flow *open_udp_flow(struct worker *w, const struct flow_id *id, size_t len)
 {
+	struct flow flow = { .worker = w, .id = *id };
 	const unsigned int generation = w->generations->ruleset;
-	const int fd = worker_request_from_parent(w, MESSAGE_CONNECT, id);
-	struct flow *excess = fd < 0 ? NULL : flow_find_over_limit(&w->udp_flows, id);
+	const int fd = worker_request_from_parent(&flow, MESSAGE_CONNECT);
+	struct flow *excess = fd < 0 ? NULL : flow_find_over_limit(&w->udp_flows, &flow);
 	struct udp_flow *f;
 
 	if (fd < 0)
 		return NULL;
 	if (excess)
 		close_udp_flow((struct udp_flow *)excess);
-	f = add_udp_flow(w, id, fd, generation);
-	if (id->container_addr.any.sa_family == AF_INET6 && len > 0 && len <= KEPT_BYTES) {
+	f = add_udp_flow(&flow, fd, generation);
+	if (flow.id.container_addr.any.sa_family == AF_INET6 && len > 0 && len <= KEPT_BYTES) {
 		f->first_datagram = xmemdup(w->buffer, len);
 		f->first_len = len;
 	}
@@ -266,6 +266,7 @@ void udp_relay_hand_over_flows(struct worker *w)
 	for (struct flow *f = TAILQ_LAST(&w->udp_flows.list, flow_list); f;
 	     f = TAILQ_PREV(f, flow_list, list)) {
 		const struct message m = { .kind = MESSAGE_FLOW,
+					   .result = f->user,
 					   .id = f->id,
 					   .fds = { ((const struct udp_flow *)f)->fd, -1 } };
 

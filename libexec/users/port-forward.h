@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * port-forward - DNAT published host ports to rootless containers
+ * port-forward - forward published host ports to rootless containers
  *
  * For `-p`, rootless Podman runs a userspace proxy, which hides the client's address from the
  * server. While a process of the user's listens on such a port, and no other user's does, the
- * kernel forwards connections straight to the container. The DNAT comes last
- * (lib/firewall/ports/rootless-rules.h), so the container gets only what the proxy would have got. An
- * IPv4-only listener enables only the IPv4 mappings.
+ * port leads straight to the container: by DNAT for the host itself, and through heddle-ports for all
+ * other clients, who so pass the input rules. These rules come last (lib/firewall/ports/rootless-rules.h),
+ * so the container gets only what the proxy would have got. An IPv4-only listener enables only the IPv4 mappings.
  *
- * DNAT would bypass the host's input rules.  While one of those can drop a packet, only the host's own
- * connections get DNAT, and the proxy serves all others.
- *
- * The proxy bypasses the network's rules.  So it is closed to all but the host and listed clients, if the
+ * The relay and the proxy bypass the network's rules.  So the port is closed to all but the host and listed clients, if the
  * network has an ingress list, or has become internal since the container was attached.  That holds before
  * the proxy listens, and ends when another user listens on the port, or the container's interface is gone.
  * While the service is stopped, the process users-keeper maintains these closures, until no container has ports.

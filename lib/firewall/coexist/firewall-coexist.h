@@ -13,7 +13,8 @@
  * purpose stay dropped: Docker's internal networks, DOCKER-USER, a policy controller.
  *
  * The same applies to INPUT if it drops by default: containers' DNS queries and pings of their
- * gateway are marked by a chain that is created only then (ruleset_input).
+ * gateway are marked by a chain that is created only then (ruleset_input).  heddle-ports does the
+ * same for OUTPUT, while it serves ports that obey the input rules (libexec/ports/client-address.c).
  *
  * A chain has one such rule, until heddle is removed.  Netlink finds it within microseconds; the
  * iptables program runs only to insert or move it.  The program knows the encoding that the
@@ -37,7 +38,7 @@ struct nl;
 struct coexist {
 	struct nl *nl;	       /* open NETLINK_NETFILTER socket of the host's namespace */
 	uint8_t family;	       /* AF_INET or AF_INET6 */
-	const char *chain;     /* "FORWARD" or "INPUT" */
+	const char *chain;     /* "FORWARD", "INPUT" or "OUTPUT" */
 	uint32_t mark;	       /* one bit */
 	bool is_lenient_check; /* an engine's CHECK, see cni_check_is_strict() */
 	bool expects_drop;     /* act as if the policy were DROP already */

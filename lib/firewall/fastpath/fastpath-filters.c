@@ -19,7 +19,8 @@
 
 /* heddle's tables whose verdicts depend only on the connection and its interfaces, or on VXLAN. */
 static const char *const own_tables[] = { "heddle",	  FILTER_TABLE,	 LB_TABLE,
-					  FASTPATH_TABLE, TRANSIT_TABLE, REPLY_ROUTING_TABLE };
+					  FASTPATH_TABLE, TRANSIT_TABLE, REPLY_ROUTING_TABLE,
+					  RELAY_TABLE };
 
 static bool is_own_table(const char *name)
 {

@@ -16,6 +16,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
+#include "lib/cni/owner-tag.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/firewall/lists/gatewayless-routes.h"
 #include "lib/firewall/ruleset/mesh-addresses.h"
@@ -24,7 +25,7 @@
 #include "lib/kernel/nl.h"
 
 /* Raise it when the rules change, so that a repair replaces those of an earlier release. */
-#define RULES_VERSION 6
+#define RULES_VERSION 7
 
 #define MATCH_STRLEN 160
 
@@ -284,6 +285,7 @@ static bool needs_chain(const struct allow_lists *l, enum allow_chain_id id)
 		return l->egress.restricts_traffic || acl_is_set(&l->plain_egress_acl);
 	case ALLOW_CHAIN_IN:
 	case ALLOW_CHAIN_REFUSE_IN:
+	case ALLOW_CHAIN_RELAYED_IN:
 		return l->ingress.restricts_traffic;
 	case ALLOW_CHAIN_SECOND_IN:
 	case ALLOW_CHAIN_DROP_IN:
@@ -305,9 +307,9 @@ void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, 
 		      const struct strlist *links)
 {
 	static const char *const names[ALLOW_CHAINS] = {
-		"out",	"in",	      "refuse_in",   "second_in",    "drop_in",
-		"host", "published",  "scope",	     "public",	     "internet",
-		"lan",	"refuse_out", "recheck_out", "recheck_host", "drop_out"
+		"out",	      "in",	     "refuse_in",    "second_in", "drop_in",  "relayed_in",
+		"host",	      "published",   "scope",	     "public",	  "internet", "lan",
+		"refuse_out", "recheck_out", "recheck_host", "drop_out"
 	};
 	const size_t sets_per_family = 8 + lists->egress.count;
 	AUTO(nl_closep) struct nl *route_nl = NULL;
@@ -658,6 +660,20 @@ static void put_in_chain(struct writer *w)
 	RULE(w, "not on the list", "%s", w->refuse_verdict);
 }
 
+/*
+ * Such clients have the network's group as their priority (port-conditions.h).  They are dropped: a reset that
+ * cannot be delivered confirms the conntrack entry, and a repeated SYN would skip every NAT chain.
+ */
+static void put_relayed_in_chain(struct writer *w)
+{
+	const struct allow_lists *l = w->rules->lists;
+	struct owner network;
+
+	owner_init_network(&network, l->network);
+	RULE(w, "a client of heddle-ports", "meta priority %u goto %s", network.link_group,
+	     w->rules->chains[l->audit ? ALLOW_CHAIN_IN : ALLOW_CHAIN_SECOND_IN]);
+}
+
 /* Accepts what the list's first test never sees.  Tunnels and IPsec leave an input interface on their packets. */
 static void put_recheck_start(const struct writer *w)
 {
@@ -749,7 +765,7 @@ struct nft_chain allow_rules_get_chain(const struct allow_rules *rules, enum all
 	if (id == ALLOW_CHAIN_RECHECK_OUT)
 		return (struct nft_chain){ &ruleset_inet_table, rules->chains[id], "nat",
 					   NF_INET_POST_ROUTING, NF_IP_PRI_CONNTRACK + 1 };
-	if (id == ALLOW_CHAIN_RECHECK_HOST)
+	if (id == ALLOW_CHAIN_RECHECK_HOST || id == ALLOW_CHAIN_RELAYED_IN)
 		return (struct nft_chain){ &ruleset_inet_table, rules->chains[id], "nat",
 					   NF_INET_LOCAL_IN, NF_IP_PRI_CONNTRACK + 1 };
 
@@ -764,6 +780,7 @@ void allow_rules_put(struct nft_batch *b, const struct allow_rules *rules)
 		[ALLOW_CHAIN_REFUSE_IN] = put_refuse_chain,
 		[ALLOW_CHAIN_SECOND_IN] = put_in_chain,
 		[ALLOW_CHAIN_DROP_IN] = put_refuse_chain,
+		[ALLOW_CHAIN_RELAYED_IN] = put_relayed_in_chain,
 		[ALLOW_CHAIN_HOST] = put_host_chain,
 		[ALLOW_CHAIN_PUBLISHED] = put_published_chain,
 		[ALLOW_CHAIN_SCOPE] = put_scope_chain,
@@ -777,7 +794,7 @@ void allow_rules_put(struct nft_batch *b, const struct allow_rules *rules)
 	};
 
 	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++) {
-		const bool is_ingress = id >= ALLOW_CHAIN_IN && id <= ALLOW_CHAIN_DROP_IN;
+		const bool is_ingress = id >= ALLOW_CHAIN_IN && id <= ALLOW_CHAIN_RELAYED_IN;
 		const enum allow_chain_id refuse = is_ingress ? ALLOW_CHAIN_REFUSE_IN
 							      : ALLOW_CHAIN_REFUSE_OUT;
 		const enum allow_chain_id drop = is_ingress ? ALLOW_CHAIN_DROP_IN
@@ -794,7 +811,7 @@ void allow_rules_put(struct nft_batch *b, const struct allow_rules *rules)
 			continue;
 		snprintf(w.refuse_verdict, sizeof(w.refuse_verdict), "goto %s",
 			 rules->chains[w.is_recheck ? drop : refuse]);
-		if (w.is_recheck && id != drop)
+		if (w.is_recheck && id != drop && id != ALLOW_CHAIN_RELAYED_IN)
 			put_recheck_start(&w);
 		put[id](&w);
 	}

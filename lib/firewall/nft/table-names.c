@@ -24,7 +24,8 @@ bool is_heddle_table(const char *name)
 	static const char *const names[] = {
 		"heddle",      COMMENT_PROBE_TABLE, FASTPATH_TABLE, FILTER_TABLE,
 		LB_TABLE,      POLICY_TABLE,	    PROBE_TABLE,    REPLY_ROUTING_TABLE,
-		PROXIES_TABLE, ROOTLESS_TABLE,	    ROUTES_TABLE,   TRANSIT_TABLE
+		PROXIES_TABLE, ROOTLESS_TABLE,	    ROUTES_TABLE,   TRANSIT_TABLE,
+		RELAY_TABLE
 	};
 
 	if (word_in_list(CONTAINER_TABLES, name))

@@ -15,6 +15,7 @@
 #define LB_TABLE	    "heddle_services" /* netd/plane/services */
 #define POLICY_TABLE	    "heddle_policy"   /* kubernetes/policy */
 #define PROXIES_TABLE	    "heddle_proxies"  /* rootless-rules.c */
+#define RELAY_TABLE	    "heddle_relay"    /* libexec/ports/client-address.c */
 #define REPLY_ROUTING_TABLE "heddle_answers"  /* reply-routing.c */
 #define ROOTLESS_TABLE	    "heddle_users"    /* of 3.0.0, and in its saved rulesets */
 #define TRANSIT_TABLE	    "heddle_transit"  /* transit-filter.c */

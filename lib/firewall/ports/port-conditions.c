@@ -496,7 +496,7 @@ int port_conditions_parse(const struct jnode *n, const char *network, uint8_t fa
 #define HOST_ONLY_OFFSET (NAME_LEN - strlen(HOST_ONLY_SUFFIX))
 
 void port_conditions_init_host_only(struct port_conditions *ret, const char *network,
-				    uint8_t family)
+				    uint8_t family, bool marks_clients)
 {
 	*ret = (struct port_conditions){ .family = family,
 					 .matches = { { .field = "iif", .n_values = 1 } },
@@ -505,6 +505,20 @@ void port_conditions_init_host_only(struct port_conditions *ret, const char *net
 	compute_conditions_chain_name(ret, network, (const uint8_t[SHA256_DIGEST_LENGTH]){ 0 });
 	memcpy(ret->chain_name + HOST_ONLY_OFFSET, HOST_ONLY_SUFFIX, sizeof(HOST_ONLY_SUFFIX));
 	owner_init_attachment_tags(&ret->network_owner, network, "", "");
+	if (!marks_clients)
+		return;
+	/* Networks share such a chain only if they have the same group.  No hash has these two letters. */
+	for (size_t i = 0; i < HOST_ONLY_OFFSET - 2; i++)
+		ret->chain_name[i + 1] =
+			"0123456789abcdefghijklmnopqrstuv"[ret->network_owner.link_group >> 5 * i &
+							   31];
+	ret->chain_name[HOST_ONLY_OFFSET - 1] = family == AF_INET ? 'x' : 'y';
+}
+
+bool port_conditions_chain_marks_clients(const char *chain_name)
+{
+	return port_conditions_is_host_only_chain(chain_name) &&
+	       chain_name[HOST_ONLY_OFFSET - 1] >= 'x';
 }
 
 bool port_conditions_is_host_only_chain(const char *chain_name)
@@ -560,6 +574,9 @@ void port_conditions_put_rules(struct nft_batch *b, const struct shared_chain *c
 					  "hostport");
 		put_conditional_dnat_rule(b, &c->chain, cond, i, "port of any address", "", "port");
 	}
+	if (port_conditions_chain_marks_clients(cond->chain_name))
+		nft_add_rule(b, &c->chain, "for the network's ingress list", "meta priority set %u",
+			     cond->network_owner.link_group);
 	/* As in the chain `ports`, a mapping to itself keeps dockerd's DNAT from taking the client. */
 	if (port_conditions_is_host_only_chain(cond->chain_name))
 		nft_add_rule(b, &c->chain, "left to the relay", "%s",

@@ -81,12 +81,18 @@ static inline bool port_conditions_are_set(const struct port_conditions *cond)
 	return *cond->chain_name;
 }
 
-/* Set the condition that only the host's own packets meet.  Other clients are left to the relay. */
+/*
+ * Set the condition that only the host's own packets meet.  Other clients are left to the relay.  With
+ * @marks_clients, their first packet gets the network's link group (owner-tag.h) as its priority, by which the
+ * network's ingress list finds it in the input hook (allow-rules.h).
+ */
 void port_conditions_init_host_only(struct port_conditions *ret, const char *network,
-				    uint8_t family);
+				    uint8_t family, bool marks_clients);
 
 /* Whether @chain_name, which may be "", belongs to that condition. */
 bool port_conditions_is_host_only_chain(const char *chain_name);
+/* Whether it does, with @marks_clients. */
+bool port_conditions_chain_marks_clients(const char *chain_name);
 
 /* The number of combinations of values, each of which needs its own rules; 1 without conditions. */
 size_t port_conditions_count_alternatives(const struct port_conditions *cond);

@@ -13,6 +13,7 @@
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/lists/icc-chain.h"
 #include "lib/firewall/ports/port-conditions.h"
+#include "lib/firewall/ports/rootless-rules.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/route.h"
 
@@ -42,20 +43,32 @@ static int is_port_in_relay_set(struct nl *nft, const struct nft_set *relay_set,
 
 /* ---- the port ---------------------------------------------------------------------------- */
 
+/* A port's element of one of the maps. */
+struct published_port {
+	struct nft_elem elem;
+	bool is_one_address; /* the sets whose names begin with "host" apply */
+	bool is_host_only;   /* DNAT leaves all other clients to the relay */
+	bool marks_clients;  /* for the ingress list, in the client's family (port-conditions.h) */
+};
+
 /* @host_ip: NULL for the maps of every address.  Return: 1, 0, -EACCES with conditions, an errno. */
 static int lookup_port_in_dnat_map(struct nl *nft, const struct nft_set *ports,
 				   const struct nft_set *conditions, const struct ip_addr *host_ip,
-				   const struct relay_client *c, struct nft_elem *ret)
+				   const struct relay_client *c, struct published_port *ret)
 {
 	const struct nft_value key =
 		host_ip ? nft_build_key(ports, host_ip, c->proto, c->published_port)
 			: nft_build_key(ports, c->proto, c->published_port);
 	struct nft_elem jump;
-	int r = nft_get_elem(nft, ports, &key, ret, NULL);
+	int r = nft_get_elem(nft, ports, &key, &ret->elem, NULL);
 
 	if (r <= 0)
 		return r;
 	r = nft_get_elem(nft, conditions, &key, &jump, NULL);
+	ret->is_host_only = r > 0;
+	if (r > 0 && (ports->data[0] == NFT_TYPE_IPV4) == (c->dst.family == AF_INET))
+		ret->marks_clients =
+			port_conditions_chain_marks_clients((const char *)jump.data.bytes);
 
 	if (r > 0 && !port_conditions_is_host_only_chain((const char *)jump.data.bytes))
 		return -EACCES;
@@ -72,12 +85,6 @@ static int lookup_6to4_port(struct nl *nft, const struct ip_addr *host_ip,
 	return nft_get_elem(nft, &ruleset_port6_to_ipv4, &key, ret, NULL);
 }
 
-/* A port's element of one of the maps. */
-struct published_port {
-	struct nft_elem elem;
-	bool is_one_address; /* the sets whose names begin with "host" apply */
-};
-
 /* In the order of the chain `ports`.  Return: as lookup_port_in_dnat_map(). */
 static int find_published_port(struct nl *nft, const struct relay_client *c,
 			       struct published_port *found)
@@ -88,7 +95,7 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 	int r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_hostport4 : &ruleset_hostport6,
 					v4 ? &ruleset_hostport_conditions4
 					   : &ruleset_hostport_conditions6,
-					&c->dst, c, ret);
+					&c->dst, c, found);
 
 	found->is_one_address = r > 0;
 	if (r == 0 && !v4) {
@@ -102,7 +109,7 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 		r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_port4 : &ruleset_port6,
 					    v4 ? &ruleset_port_conditions4
 					       : &ruleset_port_conditions6,
-					    NULL, c, ret);
+					    NULL, c, found);
 	if (r < 0 || (r > 0 && !c->container_refused_ipv6))
 		return r;
 	if (v4 || (r == 0 && c->container_refused_ipv6))
@@ -118,7 +125,7 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 		if (r != 0)
 			return r;
 	}
-	r = lookup_port_in_dnat_map(nft, &ruleset_port4, &ruleset_port_conditions4, NULL, c, ret);
+	r = lookup_port_in_dnat_map(nft, &ruleset_port4, &ruleset_port_conditions4, NULL, c, found);
 	if (r <= 0)
 		return r;
 
@@ -178,15 +185,16 @@ static int check_relay_client_origin(struct nl *nft, char iifname[IFNAMSIZ], con
 	return r > 0 ? -EACCES : r;
 }
 
-/* An ingress list names clients, which the container cannot tell apart behind the relay. */
-static int check_relay_destination(struct nl *nft, const struct ip_addr *ip, const char *oifname)
+/* @is_tested: the input hook has applied the network's ingress allow-list, if it has one */
+static int check_relay_destination(struct nl *nft, const struct ip_addr *ip, const char *oifname,
+				   bool is_tested)
 {
 	const struct nft_set *with_ingress_list = ip->family == AF_INET ? &ruleset_has_ingress_acl4
 									: &ruleset_has_ingress_acl6;
 	int r = nft_set_has_key(nft, with_ingress_list,
 				nft_build_key(with_ingress_list, ip, oifname));
 
-	if (r == 0)
+	if (r == 0 && !is_tested)
 		r = allow_bridge_filters_clients(nft, oifname);
 	if (r == 0)
 		r = nft_set_has_key(nft, &ruleset_internal_bridges,
@@ -213,15 +221,18 @@ static int get_interface_name(struct nl *route_nl, int index, const struct ip_ad
 
 /* The policies of the client's and the container's networks.  Return: 0, -EACCES or an errno. */
 static int check_network_policies(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
-				  const struct ip_addr *ip)
+				  const struct ip_addr *ip, bool marks_clients)
 {
+	/* The chain `ports` sees neither link-local clients nor broadcasts. */
+	const bool is_tested = marks_clients && !ip_is_link_local(&c->src) &&
+			       route_is_local_address(route_nl, &c->dst, NULL) > 0;
 	char iifname[IFNAMSIZ], oifname[IFNAMSIZ];
 	int r;
 
 	r = get_interface_name(route_nl, 0, ip, oifname);
 	if (r < 0)
 		return r;
-	r = check_relay_destination(nft, ip, oifname);
+	r = check_relay_destination(nft, ip, oifname, is_tested);
 	if (r < 0)
 		return r;
 	r = get_interface_name(route_nl, c->ingress_ifindex, &c->src, iifname);
@@ -265,7 +276,7 @@ static int check_external_relay_client(struct nl *nft, struct nl *route_nl,
 		return r;
 	if (r == 0 && !c->assumes_relay_auto)
 		return -EACCES;
-	r = check_network_policies(nft, route_nl, c, ip);
+	r = check_network_policies(nft, route_nl, c, ip, found->marks_clients);
 	if (r < 0)
 		return r;
 	if (!is_filtered)
@@ -285,20 +296,67 @@ static struct relay_target parse_port_target(const struct nft_elem *port)
 
 	memcpy(target.ip.bytes, port->data.bytes, size);
 	target.port = (uint16_t)(port->data.bytes[size] << 8 | port->data.bytes[size + 1]);
+	(void)owner_tag_to_ifname(port->comment, strlen(port->comment), target.host_ifname);
 
 	return target;
+}
+
+/*
+ * heddle-users enforces the restrictions of the container's network in the input hook.  On its bridge, the
+ * neighbours of an isolated container keep the ports that `hairpin` gives them.
+ */
+static int check_users_client(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
+			      const struct ip_addr *ip)
+{
+	char iifname[IFNAMSIZ], oifname[IFNAMSIZ];
+	int r = get_interface_name(route_nl, c->ingress_ifindex, &c->src, iifname);
+
+	if (r < 0 || !*iifname)
+		return r;
+	r = get_interface_name(route_nl, 0, ip, oifname);
+	if (r == 0 && strcmp(iifname, oifname) == 0)
+		r = nft_set_has_key(nft, &ruleset_no_icc_hairpin_bridges,
+				    nft_build_key(&ruleset_no_icc_hairpin_bridges, iifname));
+	if (r != 0)
+		return r < 0 ? r : 0;
+
+	return check_relay_client_origin(nft, iifname, oifname);
+}
+
+/* The host's own clients of these ports have DNAT or the user's proxy. */
+static int find_users_target(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
+			     struct relay_target *ret)
+{
+	struct relay_target target;
+	struct nft_elem port;
+	int r = 0;
+
+	if (c->is_from_outside_host)
+		r = rootless_find_port(nft, &c->dst, c->proto, c->published_port,
+				       c->container_refused_ipv6, &port);
+	if (r <= 0)
+		return r < 0 ? r : -ENOENT;
+	target = parse_port_target(&port);
+	target.user = rootless_get_port_user(&port);
+	target.obeys_input_rules = true;
+	r = check_users_client(nft, route_nl, c, &target.ip);
+	if (r == 0)
+		*ret = target;
+
+	return r;
 }
 
 int relay_find_container_target(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
 				bool is_filtered, struct relay_target *ret)
 {
 	struct relay_target target;
-	struct published_port port;
+	struct published_port port = { 0 };
 	int r = find_published_port(nft, c, &port);
 
 	if (r <= 0)
-		return r < 0 ? r : -ENOENT;
+		return r < 0 ? r : find_users_target(nft, route_nl, c, ret);
 	target = parse_port_target(&port.elem);
+	target.obeys_input_rules = port.is_host_only;
 	if (c->is_from_outside_host)
 		r = check_external_relay_client(nft, route_nl, c, &port, &target.ip, is_filtered);
 	else
@@ -313,8 +371,10 @@ int relay_check_connection(struct nl *nft, struct nl *route_nl, const struct rel
 			   bool is_filtered, const struct relay_target *target)
 {
 	struct relay_target mapped;
-	struct published_port port;
+	struct published_port port = { 0 };
 
+	if (target->user != 0)
+		return check_users_client(nft, route_nl, c, &target->ip);
 	if (find_published_port(nft, c, &port) > 0) {
 		mapped = parse_port_target(&port.elem);
 		if (ip_equal(&mapped.ip, &target->ip))
@@ -326,5 +386,6 @@ int relay_check_connection(struct nl *nft, struct nl *route_nl, const struct rel
 			return -EPERM;
 	}
 
-	return check_network_policies(nft, route_nl, c, &target->ip);
+	return check_network_policies(nft, route_nl, c, &target->ip,
+				      c->dst.family == target->ip.family);
 }

@@ -12,7 +12,9 @@
 #ifndef PORT_RELAY_POLICY_H
 #define PORT_RELAY_POLICY_H
 
+#include <net/if.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "lib/base/ip.h"
 #include "lib/firewall/coexist/forward-drop-search.h"
@@ -34,6 +36,9 @@ struct relay_client {
 struct relay_target {
 	struct ip_addr ip;
 	uint16_t port;
+	uid_t user;		    /* the owner of a port of heddle-users; else 0 */
+	bool obeys_input_rules;	    /* DNAT serves only the host itself */
+	char host_ifname[IFNAMSIZ]; /* the host's end of the container's veth pair */
 };
 
 /**

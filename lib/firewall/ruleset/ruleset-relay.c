@@ -93,26 +93,9 @@ static const struct nft_rule relay_outside[] = {
 	{ 0 },
 };
 
-/* nft loads such rules for one protocol only. */
-#define TPROXY(family, proto, to)                                                                  \
-	{ "to heddle-ports", "meta nfproto " family " meta l4proto " proto " tproxy " to           \
-			     " : " NUMBER(RULESET_RELAY_PORT) " accept" }
-
-static const struct nft_rule relayed[] = {
-	TPROXY("ipv4", "tcp", "ip to " RULESET_RELAY4),
-	TPROXY("ipv4", "udp", "ip to " RULESET_RELAY4),
-	TPROXY("ipv6", "tcp", "ip6 to " RULESET_RELAY6),
-	TPROXY("ipv6", "udp", "ip6 to " RULESET_RELAY6),
-	{ 0 },
-};
-
-static const struct nft_rule relayed_outside[] = {
-	TPROXY("ipv4", "tcp", "ip to " RULESET_RELAY_OUTSIDE4),
-	TPROXY("ipv4", "udp", "ip to " RULESET_RELAY_OUTSIDE4),
-	TPROXY("ipv6", "tcp", "ip6 to " RULESET_RELAY_OUTSIDE6),
-	TPROXY("ipv6", "udp", "ip6 to " RULESET_RELAY_OUTSIDE6),
-	{ 0 },
-};
+static const struct nft_rule relayed[] = { RULESET_RELAY_TPROXY(RULESET_RELAY), { 0 } };
+static const struct nft_rule relayed_outside[] = { RULESET_RELAY_TPROXY(RULESET_RELAY_OUTSIDE),
+						   { 0 } };
 
 #define FROM_OUTSIDE "meta priority " NUMBER(RULESET_RELAY_FROM_OUTSIDE)
 #define REPLY	     "meta priority " NUMBER(RULESET_RELAY_REPLY)

@@ -102,7 +102,7 @@ has_counted() { (($(datagrams_counted "$1") > 0)); }
 }
 
 @test "a hook exists only while some network's list needs it" {
-	hooks_are() { [[ $(on_host a nft -j list chains inet | jq -r '.nftables[].chain | select(.hook).name | select(startswith("allow_"))[6:] | select(test("_recheck_") | not)' | sort | xargs) == "$1" ]]; }
+	hooks_are() { [[ $(on_host a nft -j list chains inet | jq -r '.nftables[].chain | select(.hook).name | select(startswith("allow_"))[6:] | select(test("_recheck_|_relayed_") | not)' | sort | xargs) == "$1" ]]; }
 	rechecks_are() { [[ $(on_host a nft list chains inet | grep -oP '_recheck_\K\w+' | sort | xargs) == "$1" ]]; }
 	allow_world --allow-ingress none
 	hooks_are 'forward input postrouting'

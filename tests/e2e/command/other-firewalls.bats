@@ -62,7 +62,8 @@ findings() { heddle a doctor --json | jq -r --arg is "$1" '.[] | select(.check =
 
 @test "ingress lists share one hook for their second test, which repair restores and a saved ruleset keeps" {
 	local chain=allow_${WEB_BRIDGE#hb-}_second_in before damage
-	hooks() { on_host a nft list chains | grep -c ' hook '; }
+	# A NAT chain sees only a connection's first packet.
+	hooks() { on_host a nft list chains | grep -c 'type filter hook '; }
 	published_world --allow-ingress 192.0.2.0/24
 	before=$(hooks)
 	heddle a network create --subnet 10.61.0.0/24 --allow-ingress 10.77.0.2 other

@@ -11,8 +11,6 @@
 load ../../lib/cluster
 load ../../lib/engine
 
-RELAY=192.0.0.8
-
 setup() {
 	need_dockerd
 	command -v ufw >/dev/null || skip "no ufw: make deps-engines installs it"
@@ -32,7 +30,7 @@ server() {
 # answers COUNT PLACE PORT ADDRESS…: of the requests by TCP and by UDP
 answers() { (($(count_answers "${@:2}") == $1)); }
 
-@test "with iptables=false, ufw allow opens a port by TCP and UDP, also at one address, and an ingress list keeps DNAT" {
+@test "with iptables=false, ufw allow opens a port by TCP and UDP, also at one address, and an ingress list only restricts" {
 	docker_host a --iptables=false
 	network_new a web --ipv6 --subnet fd61:1::/64
 	network_new a direct -o ports=heddle
@@ -50,7 +48,7 @@ answers() { (($(count_answers "${@:2}") == $1)); }
 	wait_for answers 4 b 8080 "$A" "$A6"
 	answers 4 b 8081 "$A" "$A6"
 	answers 4 b 8082 "$A" "$A6"
-	[[ $(connect b "$A" 8080) == "$RELAY to "* ]]
+	[[ $(connect b "$A" 8080) == "$B to "* ]]
 	heddle a why "$B" "$A:8081"
 
 	# The port of one address leaves the others to the host.
@@ -64,7 +62,11 @@ answers() { (($(count_answers "${@:2}") == $1)); }
 	wait_for answers 1 b 8082 "$A"
 	answers 1 b 8080 "$A"
 	heddle a network update --allow-ingress "$B/32" web
+	not connects b "$A" 8080
+	on_host a ufw allow 8080:8082/tcp
 	[[ $(connect b "$A" 8080) == "$B to "* && $(connect b "$A" 8081) == "$B to "* ]]
+	answers 0 b 8080 "$A6"
+	answers 0 b 8081 "$A6"
 	docker a rm --force app db
 	wait_for has_no_elements a
 }

@@ -6,12 +6,13 @@
 # Host a runs Podman, and host b is another machine.
 #
 # covers: drivers/podman/request.c lib/firewall/ports/port-{conditions,relay-policy}.* host/why/ipv6-port-relay.*
-# covers: tests/stored/input-rules-1.json
+# covers: tests/stored/input-rules-[13].json libexec/ports/client-address.c
 
 # shellcheck disable=SC2034,SC2154 # PLACE_PIDS is an associative array of traffic.bash; the libraries set them
 
 load ../../lib/cluster
 load ../../lib/engine
+load flows
 
 RELAY=192.0.0.8
 
@@ -25,6 +26,7 @@ setup() {
 	host_firewall
 }
 teardown() {
+	flows_end
 	podman5_teardown
 	docker_teardown
 	hosts_teardown
@@ -68,11 +70,11 @@ why() { capture on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$H
 	[[ $status != 0 && $out == *'inet own'* ]] || fail "the input rule"
 
 	allow 8080
-	[[ $(connect b "$A" 8080) == "$RELAY to "* && $(connect b "$A" 8080 udp) == "$RELAY" ]]
+	[[ $(connect b "$A" 8080) == "$B to "* && $(connect b "$A" 8080 udp) == "$B" ]]
 	[[ $(connect peer "$A" 8080) == "$RELAY to "* && $(connect peer "$A" 8080 udp) == "$RELAY" ]]
 	on_host a ip address add 198.51.100.1/32 dev lo
 	on_host b ip route add 198.51.100.1 via "$A"
-	[[ $(connect b 198.51.100.1 8080 udp) == "$RELAY" ]]
+	[[ $(connect b 198.51.100.1 8080 udp) == "$B" ]]
 	why "$B" "$A:8080"
 	((status == 0)) || fail "relayed"
 
@@ -84,24 +86,52 @@ why() { capture on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$H
 	wait_for connects b "$A" 8080
 	not connects b "$A" 8081
 	podman5 a rm --force --time 0 app
-	not grep -E '808[01]|chain g[0-9a-f]{13}' <(on_host a nft list table inet heddle)
+	not grep -E '808[01]|chain g[0-9a-z]{13}' <(on_host a nft list table inet heddle)
 }
 
-@test "an ingress list decides in place of the input rules, and opens a port that is not relayed" {
+@test "a port that is not relayed stays closed, also under an ingress list" {
 	podman5 a network create --driver heddle --opt relay=off web
-	server app web -p 8080:80 -p "$A:8081:80"
-	allow 8081
-	not connects b "$A" 8080
-	not connects b "$A" 8081
-	why "$B" "$A:8081"
-	[[ $out == *'firewall was off'*'heddle network update --allow-ingress SUBNET web'*'closes them to everyone else'* ]] || fail "the cause"
-
-	heddle a network update --allow-ingress "$B/32" web
-	[[ $(connect b "$A" 8080) == "$B to "* && $(connect b "$A" 8081) == "$B to "* ]]
-	heddle a network update --opt-rm allow-ingress --opt-rm relay web
-	not connects b "$A" 8080
+	server app web -p 8080:80
 	allow 8080
-	[[ $(connect b "$A" 8080) == "$RELAY to "* && $(connect b "$A" 8081) == "$RELAY to "* ]]
+	not connects b "$A" 8080
+	why "$B" "$A:8080"
+	[[ $out == *'firewall was off'*'relay=off'* ]] || fail "the cause"
+	heddle a network update --allow-ingress "$B/32" web
+	not connects b "$A" 8080
+	heddle a network update --opt-rm relay web
+	wait_for connects b "$A" 8080
+}
+
+@test "a client must pass the ingress list and the input rules, and an update ends only the unlisted client's flows" {
+	local stranger=198.51.100.7 source proto
+	ask() { on_host b socat -T 1 - "$1:$A:$2,bind=$3,connect-timeout=1" <<<'?' 2>/dev/null; }
+	on_host b ip address add $stranger dev lo
+	on_host a ip route add $stranger via "$B"
+	podman5 a network create --driver heddle web
+	server app web -p 8080:80 -p 8080:80/udp -p 8081:80 -p 8082:90 -p 8082:90/udp
+	allow 8080
+	allow 8082
+	echo_in "${PLACE_PIDS[app]}" 90
+	for source in "$B" $stranger; do
+		for proto in tcp udp; do flow_start "$source.$proto" $proto "$source" "$A" 8082 on_host b; done
+	done
+
+	heddle a network update --allow-ingress "$B/32" -o allow-mode=audit web
+	[[ $(ask TCP 8080 $stranger) == "$stranger to "* ]]
+	[[ $(heddle a network inspect web) == *"$stranger"* ]]
+	heddle a network update --opt-rm allow-mode web
+	for proto in tcp udp; do
+		wait_for flow_is_cut "$stranger.$proto"
+		flow_goes_on "$B.$proto"
+		[[ $(ask ${proto^^} 8080 "$B") == "$B"* && -z $(ask ${proto^^} 8080 $stranger) ]]
+	done
+	not connects b "$A" 8081
+	why $stranger "$A:8080"
+	[[ $status != 0 && $out == *'ingress'*'--allow-ingress-add'* ]] || fail "the list"
+	on_host a nft delete table inet heddle
+	heddle a repair
+	wait_for connects b "$A" 8080
+	[[ -z $(ask TCP 8080 $stranger) ]]
 }
 
 @test "IPv6 clients obey the input rules, also if the container has two networks, and an internal network stays closed" {
@@ -121,7 +151,7 @@ why() { capture on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$H
 	at db ip route replace default via "$(podman5 a network inspect --format '{{(index .Subnets 0).Gateway}}' back)"
 	is_closed db "$A" 8080
 	podman5 a network disconnect one app
-	[[ $(connect b "$A" 8080) == "$RELAY to "* && $(connect b "$A6" 8080) == '100:0:0:1::8 to '* ]]
+	[[ $(connect b "$A" 8080) == "$B to "* && $(connect b "$A6" 8080) == "$(host_ip6 b) to "* ]]
 }
 
 @test "without heddle-ports the start warns that the port is closed" {
@@ -131,16 +161,25 @@ why() { capture on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$H
 	[[ $status == 0 && $errout == *'unreachable for other machines'*'heddle-ports is missing'* ]] || fail "the warning"
 }
 
-@test "the stored sample of a result leaves its port to the input rules" {
+@test "the stored samples leave their port to the input rules, but a list replaces those for the older one, which doctor names" {
 	local result
+	# load_sample N: only the sample has the port.  The container and its interfaces are this run's.
+	load_sample() {
+		on_host a cat "$result" | jq -c --slurpfile stored "$TOP_DIR/tests/stored/input-rules-$1.json" \
+			'$stored[0] + {containerId, netns, result, heddle}' >"$BATS_TEST_TMPDIR/result"
+		on_host a tee "$result" <"$BATS_TEST_TMPDIR/result"
+		heddle a repair
+	}
 	podman5 a network create --driver heddle --subnet 10.61.0.0/24 web
 	server app web
 	result=/var/lib/cni/results/web-$(podman5 a inspect --format '{{.Id}}' app)-eth0
-	# Only the sample has the port.  The container and its interfaces are this run's.
-	on_host a cat "$result" | jq -c --slurpfile stored "$TOP_DIR/tests/stored/input-rules-1.json" \
-		'$stored[0] + {containerId, netns, result, heddle}' >"$BATS_TEST_TMPDIR/result"
-	on_host a tee "$result" <"$BATS_TEST_TMPDIR/result"
-	heddle a repair
+	load_sample 1
+	not connects b "$A" 8080
+	heddle a network update --allow-ingress "$B/32" web
+	connects b "$A" 8080
+	capture on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$HEDDLE" doctor
+	[[ $out == *'opens the ports 8080/tcp'*'ufw allow'* ]] || fail "doctor"
+	load_sample 3
 	not connects b "$A" 8080
 	allow 8080
 	wait_for connects b "$A" 8080

@@ -82,7 +82,7 @@ lan_gets() { [[ $(in_container a lan "$PY_DIR/addresses.py" tcp 192.168.77.1 808
 	fails_with 'published on 127.0.0.1 only' as alice heddle why :8082
 	refused bob 'not a port that one of your containers publishes' "$(request why target :8080)"
 	refused alice 'not a port that one of your containers publishes' "$(request why id outside target 192.168.77.9:8080)"
-	on_host a nft 'table inet guard { chain look { type filter hook forward priority 0; ip saddr 192.0.2.77 drop; }; }'
+	on_host a nft 'table inet guard { chain look { type filter hook input priority 0; ip saddr 192.0.2.77 drop; }; }'
 	[[ $(heddle a why :8080) == *192.0.2.77* && $(as alice heddle why :8080) != *192.0.2.77* ]]
 	on_host a nft delete table inet guard
 	alice_podman5 rm --force --time 0 db near

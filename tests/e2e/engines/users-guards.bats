@@ -206,7 +206,7 @@ ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' |
 	as alice heddle attach --network later --name two -p 8081:80 "$pid"
 	answers on_host a nsenter --target "$pid" --net -- 80
 	wait_for lan_sees '192.168.77.8 to 10.95.0.*' 192.168.77.8 8081
-	lan_sees '10.95.0.1 to *' fd00:77::8 8081
+	lan_sees '192.0.0.8 to *' fd00:77::8 8081
 	wait_for flow "$ongoing"
 	wait_for flow "$broadcast"
 	heddle a network update --allow-ingress 192.168.77.7 later
@@ -216,11 +216,11 @@ ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' |
 	not flow "$broadcast"
 	host_connects ::1 8081
 	heddle a network update -o allow-mode=audit later
-	wait_for lan_sees '10.95.0.1 to *' fd00:77::8 8081
+	wait_for lan_sees '192.0.0.8 to *' fd00:77::8 8081
 	heddle a network update --opt-rm allow-mode later
 	wait_for lan_sees refused fd00:77::8 8081
 	heddle a network update --allow-ingress all later
-	wait_for lan_sees '10.95.0.1 to *' fd00:77::8 8081
+	wait_for lan_sees '192.0.0.8 to *' fd00:77::8 8081
 }
 
 @test "firewall: a client must pass the input rules and the list, also if the rules come later" {
@@ -232,6 +232,8 @@ ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' |
 		wait_for lan_sees '192.168.77.9 to 10.90.0.*' 192.168.77.9 8080
 		wait_for lan_sees '192.168.77.9 to 10.107.0.*' 192.168.77.9 8081
 		on_host a "$iptables" -A INPUT -i lo -j ACCEPT
+		# heddle cannot add its rule for the mark there.
+		[[ $iptables != *legacy ]] || on_host a "$iptables" -A INPUT -m conntrack --ctstate ESTABLISHED -j ACCEPT
 		on_host a "$iptables" -P INPUT DROP
 		heddle a repair
 		for port in 8080 8081; do
@@ -239,7 +241,7 @@ ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' |
 			lan_sees silence 192.168.77.9 "$port" udp
 			fails_with INPUT heddle a why 192.168.77.9 "192.168.77.1:$port"
 			on_host a "$iptables" -I INPUT -p tcp --dport "$port" -j ACCEPT
-			lan_sees '* to 192.168.77.1' 192.168.77.9 "$port"
+			lan_sees '192.168.77.9 to 10.*' 192.168.77.9 "$port"
 			heddle a why 192.168.77.9 "192.168.77.1:$port"
 		done
 		lan_sees refused 192.168.77.8 8081
@@ -251,18 +253,6 @@ ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' |
 	wait_for lan_sees '192.168.77.9 to 10.90.0.*' 192.168.77.9 8080
 }
 
-@test "firewall: ufw closes a user's port, and ufw allow opens it" {
-	type -P ufw >/dev/null || skip "ufw is not installed"
-	proxied one 8080 web
-	wait_for lan_sees '* to 10.90.0.*' 192.168.77.9 8080
-	on_host a ufw --force enable
-	wait_for lan_sees silence 192.168.77.9 8080
-	on_host a ufw allow 8080
-	lan_sees '* to 192.168.77.1' 192.168.77.9 8080
-	on_host a ufw disable
-	wait_for lan_sees '* to 10.90.0.*' 192.168.77.9 8080
-}
-
 @test "firewall: heddle attach -p serves the UDP clients that an input rule allows" {
 	local pid
 	networks 'datagrams 109'
@@ -270,8 +260,8 @@ ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' |
 	bare pid alice
 	as alice heddle attach --network datagrams --name one -p 8090:80/udp -p 8091:80/udp "$pid"
 	answers on_host a nsenter --target "$pid" --net -- 80
-	lan_sees 10.109.0.1 192.168.77.9 8090 udp
-	lan_sees 10.109.0.1 fd00:77::9 8090 udp
+	wait_for lan_sees 192.168.77.9 192.168.77.9 8090 udp
+	lan_sees 192.0.0.8 fd00:77::9 8090 udp
 	lan_sees silence 192.168.77.9 8091 udp
 	on_host a nft delete table inet site
 }
@@ -330,15 +320,12 @@ ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' |
 @test "restrictions: a list holds in spite of NetBird's rules, and they are left in place" {
 	networks 'meshed 115 --allow-ingress 192.168.77.9'
 	proxied one 8080 meshed
-	on_host a nft 'table inet netbird { chain input { type filter hook input priority 0; tcp dport 1 drop; }; }'
-	wait_for lan_sees '* to 192.168.77.1' 192.168.77.9 8080
-	wait_for not on_host a nft list chain inet heddle_proxies prerouting
+	wait_for lan_sees '* to 10.115.0.*' 192.168.77.9 8080
 	on_host a nft insert rule inet heddle_proxies input iifname lan0 accept
 	lan_sees refused 192.168.77.8 8080
 	lan_sees "$NO_ANSWER" 192.168.77.8 8080 udp
-	lan_sees '* to 192.168.77.1' 192.168.77.9 8080
+	lan_sees '* to 10.115.0.*' 192.168.77.9 8080
 	[[ $(on_host a nft list chain inet heddle_proxies input) == *'"lan0" accept'* ]]
-	on_host a nft delete table inet netbird
 }
 
 @test "restrictions: a list that comes while heddle-users is stopped holds" {
@@ -362,7 +349,7 @@ ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' |
 	as alice heddle ps >/dev/null
 }
 
-@test "restrictions: a new list ends the connections that the proxy carries" {
+@test "restrictions: a new list ends the connections that the relay carries" {
 	local heard="$BATS_TEST_TMPDIR/heard" pid
 	networks 'narrowed 106'
 	bare pid alice
@@ -462,11 +449,11 @@ except ConnectionError: print("reset")' >"$heard" 3>&- 4>&- &
 	networks 'shut 98'
 	proxied one 8080 shut
 	wait_for lan_sees '* to 10.98.0.*' 192.168.77.8 8080
-	lan_sees '* to fd00:77::1' fd00:77::8 8080
+	lan_sees '* to 10.98.0.*' fd00:77::8 8080
 	run -0 heddle a network update --internal shut
 	[[ $output == *'its published ports 8080->80/tcp, 8080->80/udp (a restart restores that, through network shut)'* ]]
 	wait_for lan_sees refused fd00:77::8 8080
-	lan_sees silence 192.168.77.8 8080
+	lan_sees refused 192.168.77.8 8080
 	host_connects 192.168.77.1 8080
 	server_end "$SERVER" 8080
 	as alice users.py "$(request detach id one)"

@@ -62,7 +62,7 @@ start_two() {
 	wait_for forwards 8080
 	served on_host a -- TCP4-LISTEN:5432,fork,reuseaddr SYSTEM:'printf secret'
 	on_host a nft 'table inet site { chain input { type filter hook input priority 0; tcp dport 5432 drop; }; }'
-	wait_for not on_host a nft list chain inet heddle_proxies prerouting
+	wait_for lan_sees '* to 10.93.0.*' 192.168.77.9 8080
 	save
 	run ! grep -E 'flags owner|hook ingress' "$BATS_TEST_TMPDIR/saved"
 	# As at boot, where no interface exists.
@@ -70,7 +70,7 @@ start_two() {
 	reload
 	lan_sees silence 192.168.77.9 5432
 	lists_hold
-	lan_sees '* to 192.168.77.1' 192.168.77.9 8080
+	wait_for lan_sees '192.168.77.9 to 10.93.0.*' 192.168.77.9 8080
 
 	on_host a nft flush ruleset
 	wait_for lan_sees refused fd00:77::8 8081
@@ -180,6 +180,7 @@ install_release() {
 	run ! forwards 8080
 	# The step of docs/upgrade.md
 	on_host a nft delete table bridge heddle_proxies
+	on_host a nft delete table inet heddle_relay
 	is_served
 	install_release "$PLUGINS/.."
 }

@@ -3,7 +3,7 @@
 #
 # heddle-ports under a real systemd.  Host a is the machine; host b is an IPv6 client outside.
 #
-# covers: libexec/heddle-ports.c libexec/ports/{privileged-parent,parent-worker-channel}.c plugins/chained/port-relay-process.*
+# covers: libexec/heddle-ports.c libexec/ports/{privileged-parent,parent-worker-channel}.c lib/firewall/ports/port-relay-process.*
 # covers: lib/base/helper-daemon.*
 
 # shellcheck disable=SC2016,SC2154 # for the inner shell; tests/lib sets variables

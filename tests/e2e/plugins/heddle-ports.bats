@@ -3,7 +3,7 @@
 #
 # heddle-ports - the relay for clients of published ports that DNAT cannot serve (portmap.bash)
 #
-# covers: libexec/ports/* libexec/heddle-ports.c plugins/chained/port-relay-process.* lib/firewall/ports/port-relay-*
+# covers: libexec/ports/* libexec/heddle-ports.c lib/firewall/ports/port-relay-process.* lib/firewall/ports/port-relay-*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # that shell's variable; bats runs each test in a subshell; variables of tests/lib
 

@@ -5,7 +5,7 @@
 #
 # firewalld.bats has the same for heddle-firewalld.
 #
-# covers: plugins/chained/{dnsname.c,port-relay-process.*} plugins/common/bridge-lists.c lib/firewall/lists/allow-logger.*
+# covers: plugins/chained/dnsname.c lib/firewall/ports/port-relay-process.* plugins/common/bridge-lists.c lib/firewall/lists/allow-logger.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; set by capture
 load ../../lib/cni

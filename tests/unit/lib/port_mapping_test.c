@@ -63,6 +63,7 @@ static void heddles_entries_are_written_as_they_were_read(void **)
 		"{" WEB ",'afterServices':true}",
 		"{" WEB ",'inputRules':true}",
 		"{" WEB ",'inputRulesIPv6':true}",
+		"{" WEB ",'inputRules':true,'listRestricts':true}",
 		"{'hostPort':1,'containerPort':1,'protocol':'sctp','range':65535}",
 	};
 

@@ -177,7 +177,7 @@ static void make_users(struct nl *nl)
 	const struct rootless_container c = { p, clients, true };
 
 	owner_init_attachment_tags(&owner, "net", "c1", "eth0");
-	assert_done(rootless_ports_write(nl, &c, 1, ROOTLESS_DNAT_ALL, &lab_err));
+	assert_done(rootless_ports_write(nl, &c, 1, true, &lab_err));
 	assert_done(rootless_l2_filter_write(nl, links, ARRAY_SIZE(links), &lab_err));
 }
 

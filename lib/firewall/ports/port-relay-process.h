@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* port-relay-process - start portmap's userspace proxy, heddle-ports, replacing an outdated one */
+/* port-relay-process - start the port relay, heddle-ports, replacing an outdated one */
 #ifndef PORT_RELAY_PROCESS_H
 #define PORT_RELAY_PROCESS_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* port-relay-process - see port-relay-process.h. */
-#include "plugins/chained/port-relay-process.h"
+#include "lib/firewall/ports/port-relay-process.h"
 
 #include "lib/base/err.h"
 #include "lib/base/helper-daemon.h"

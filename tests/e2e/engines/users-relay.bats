@@ -1,0 +1,179 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# users-relay - users' ports obey the host's firewall, and their containers see the clients' addresses
+#
+# covers: libexec/ports/* libexec/users/port-forward.* lib/firewall/ports/{rootless-rules,port-relay-policy}.* host/users/port-proxy.*
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # text for other shells; what bats sets
+
+bats_require_minimum_version 1.5.0
+load users-host
+load flows
+
+setup_file() {
+	users_up
+	heddle a network create --subnet 10.94.0.0/24 --ipv6 --subnet fd00:94::/64 dual
+	heddle a network create --subnet 10.97.0.0/24 --internal inner
+}
+teardown_file() { users_down; }
+setup() {
+	lan_up
+	lan_add_ipv6
+	on_host a ip route add default via 192.168.77.9
+	allow 'alice web' 'alice dual'
+}
+teardown() {
+	flows_end
+	on_host a nft 'table inet site; delete table inet site'
+	users_clean
+}
+
+# is_seen SOURCE [PORT]: by TCP and by UDP
+is_seen() { lan_sees "$1 to *94*" "$1" "${2:-8080}" && lan_sees "$1" "$1" "${2:-8080}" udp; }
+publish() {
+	proxied one 8080 dual
+	wait_for lan_sees '* to 10.94.0.*' 192.168.77.9 8080
+}
+
+# echo_flows SOURCE…: alice's container echoes at port 8090, and each source has two flows to it
+echo_flows() {
+	local pid source proto
+	bare pid alice
+	as alice heddle attach --network web --name echo -p 8090:90 -p 8090:90/udp "$pid"
+	echo_in "$pid" 90
+	wait_for eval '[[ $(on_host a nft list set inet heddle_proxies relay4 2>&1) == *"udp . 8090"* ]]'
+	wait_for eval 'in_container a lan socat -T 1 - TCP:192.168.77.1:8090 <<<up | grep -q up'
+	for source; do
+		for proto in tcp udp; do flow_start "$source.$proto" $proto "$source" 192.168.77.1 8090 in_container a lan; done
+	done
+}
+
+@test "a ban in the input rules cuts open TCP and UDP flows, and other flows outlive a repair, a flush and a restart" {
+	local proto
+	echo_flows 192.168.77.8 192.168.77.9
+	# The rules of fail2ban's action iptables-allports.
+	on_host a sh -ec 'iptables -N f2b-app; iptables -A f2b-app -j RETURN; iptables -I INPUT -j f2b-app
+		iptables -I f2b-app -s 192.168.77.8 -j REJECT --reject-with icmp-port-unreachable'
+	for proto in tcp udp; do wait_for flow_is_cut "192.168.77.8.$proto"; done
+	[[ $(heddle a network update -o icc=false web 2>&1) != *connection* ]]
+	heddle a network update --opt-rm icc web
+	on_host a nft flush ruleset
+	heddle a repair
+	helper_stop
+	helper_start
+	as alice heddle ps >/dev/null
+	for proto in tcp udp; do flow_goes_on "192.168.77.9.$proto"; done
+}
+
+@test "ufw closes a user's port, ufw allow opens it, and deny outgoing leaves it open" {
+	type -P ufw >/dev/null || skip "ufw is not installed"
+	publish
+	on_host a ufw --force enable
+	lan_sees silence 192.168.77.9 8080
+	lan_sees silence fd00:77::9 8080 udp
+	on_host a ufw allow 8080
+	on_host a ufw default deny outgoing
+	is_seen 192.168.77.9
+	is_seen fd00:77::9
+	heddle a why 192.168.77.9 192.168.77.1:8080
+	on_host a ufw default allow outgoing
+	on_host a ufw disable
+}
+
+@test "doctor and why name an output chain of the host that drops the relay's connections" {
+	publish
+	on_host a nft 'table inet site { chain output { type filter hook output priority 0; policy drop; ct state established,related accept; oif lo accept; meta l4proto ipv6-icmp accept; }; }'
+	fails_with 'inet site' heddle a why 192.168.77.9 192.168.77.1:8080
+	run heddle a doctor
+	[[ $output == *'chain output of table inet site'*'heddle-ports cannot relay'* ]] || { echo "$output"; return 1; }
+	# The step of NEWS.md
+	on_host a nft add rule inet site output 'meta mark & 0x2000000 == 0x2000000 accept'
+	is_seen 192.168.77.9
+}
+
+@test "clients keep their addresses on a host that masquerades everything, except link-local ones" {
+	publish
+	on_host a nft 'table inet site { chain leaving { type nat hook postrouting priority srcnat; masquerade; }; }'
+	is_seen 192.168.77.9
+	is_seen fd00:77::9
+	lan_sees '100:0:0:1::8 to *' fe80::9%eth0 8080
+}
+
+@test "a client that comes through wg-quick's tunnel for all traffic keeps its address" {
+	type -P wg-quick >/dev/null || skip "wg-quick is not installed"
+	local key peer_key
+	key=$(wg genkey) peer_key=$(wg genkey)
+	publish
+	printf '%s\n' '[Interface]' "PrivateKey = $key" 'Address = 10.2.0.2/32' '[Peer]' "PublicKey = $(wg pubkey <<<"$peer_key")" \
+		'Endpoint = 192.168.77.9:51820' 'AllowedIPs = 0.0.0.0/0' | on_host a install -m 600 /dev/stdin /run/wg0.conf
+	printf '%s\n' '[Interface]' "PrivateKey = $peer_key" 'Address = 10.2.0.1/24' 'ListenPort = 51820' '[Peer]' \
+		"PublicKey = $(wg pubkey <<<"$key")" 'AllowedIPs = 10.2.0.2/32' | on_host a install -m 600 /dev/stdin /run/wg1.conf
+	# wireguard-go would keep a pipe open.
+	on_host a sh -ec 'nsenter --net=/run/netns/lan wg-quick up /run/wg1.conf; wg-quick up /run/wg0.conf
+		wg set wg0 peer "$(wg show wg0 peers)" persistent-keepalive 1' >"$BATS_TEST_TMPDIR/typed" 2>&1 3>&- 4>&-
+	wait_for eval '[[ $(in_container a lan "$PY_DIR/addresses.py" tcp 10.2.0.2 8080 1) == "10.2.0.1 to 10.94.0."* ]]'
+	[[ $(in_container a lan "$PY_DIR/addresses.py" udp 10.2.0.2 8080 5) == 10.2.0.1 ]]
+	on_host a sh -ec 'wg-quick down /run/wg0.conf; nsenter --net=/run/netns/lan wg-quick down /run/wg1.conf'
+}
+
+@test "a neighbour gets the dummy address, another network's container its own, and an internal network nothing" {
+	local name proto filter
+	ask() { in_container a "$1" "$PY_DIR/addresses.py" "$2" 192.168.77.1 8080 "${3:-10}"; }
+	for name in dual other inner; do
+		on_host a ip netns add "$name"
+		heddle a attach --network "$name" "$name"
+	done
+	in_container a inner ip route replace default via 10.97.0.1
+	publish
+	for filter in 1 0; do
+		on_host a sysctl -qew net.bridge.bridge-nf-call-iptables=$filter
+		for proto in tcp udp; do
+			[[ $(ask dual $proto) == 192.0.0.8* && $(ask other $proto) == 10.91.0.* ]]
+			[[ $(ask inner $proto 0.5) != *[0-9]* ]]
+		done
+		is_seen 192.168.77.9
+	done
+}
+
+@test "while the relay is dead the user's proxy serves nobody else, and heddle-users starts it again" {
+	local pid
+	publish
+	on_host a mount --bind /dev/null "$DIR/cni/heddle-ports"
+	for pid in $(processes_of a); do
+		[[ $(cat "/proc/$pid/comm") != @(heddle-ports|ports-keeper) ]] || kill_and_wait "$pid"
+	done
+	lan_sees refused 192.168.77.9 8080
+	lan_sees refused fd00:77::9 8080 udp
+	wait_for grep -q 'published ports are unreachable' "$DIR/helper.log"
+	fails_with 'heddle-ports, which relays this client to it, does not run' heddle a why 192.168.77.9 192.168.77.1:8080
+	on_host a umount "$DIR/cni/heddle-ports"
+	proxied two 8081 dual
+	wait_for is_seen 192.168.77.9
+}
+
+@test "the user's own proxy carries both directions at once, while the server reads nothing" {
+	local pid
+	bare pid alice
+	as alice heddle attach --network web --name one -p 8090:90 "$pid"
+	served on_host a nsenter --target "$pid" --net -- TCP4-LISTEN:90,reuseaddr SYSTEM:'head -c 30M /dev/zero; cat | wc -c'
+	[[ $(on_host a sh -c 'head -c 30M /dev/zero | timeout 60 socat -t 60 - TCP:127.0.0.1:8090' | tr -d '\0') == $((30 << 20)) ]]
+}
+
+# Last, since the killed firewalld leaves its rules.
+@test "firewalld decides about a user's port in both families" {
+	type -P firewalld dbus-daemon >/dev/null || skip "firewalld is not installed"
+	local bus=DBUS_SYSTEM_BUS_ADDRESS=unix:path=/run/test-bus
+	publish
+	on_host a mkdir /run/test-firewalld
+	host_background a dbus-daemon --session --nofork "--address=${bus#*=}"
+	PIDS+=" $!"
+	wait_for on_host a test -S /run/test-bus
+	host_background a env "$bus" firewalld --nofork --nopid --system-config /run/test-firewalld --log-target file --log-file /run/test-firewalld/log
+	PIDS+=" $!"
+	wait_for 120 on_host a env "$bus" firewall-cmd --state
+	lan_sees '@(refused|silence)' fd00:77::9 8080
+	lan_sees '@(refused|silence)' 192.168.77.9 8080
+	on_host a env "$bus" firewall-cmd --add-port 8080/tcp --add-port 8080/udp
+	is_seen 192.168.77.9
+	is_seen fd00:77::9
+}

@@ -89,7 +89,6 @@ static void record_servers(struct sandbox *s)
 		config = dockerd_store_read_host_config(stored.container_id);
 	if (servers.count > 0 && !has_servers_of_host(stored.container_id, config))
 		servers.count = 0;
-	s->state.has_net_admin = config && config->has_net_admin;
 	set_located_servers(&s->state, &servers);
 }
 

@@ -43,6 +43,7 @@ static void assert_members_have_everything(struct sandbox_state *state)
 {
 	json_t *expected = MOVE_PTR(state->source);
 
+	(void)json_object_del(expected, "netAdmin"); /* only 3.0.0 uses it */
 	state->spare.source = NULL;
 	for (size_t i = 0; i < ARRAY_SIZE(state->default_route); i++)
 		state->default_route[i].source = NULL;

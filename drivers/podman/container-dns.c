@@ -2,14 +2,13 @@
 /* container-dns - see container-dns.h */
 #include "drivers/podman/container-dns.h"
 
-#include <dlfcn.h>
 #include <glob.h>
 #include <limits.h>
 #include <linux/netlink.h>
+#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/auxv.h>
 #include <unistd.h>
 
 #include "host/networks/store.h"
@@ -22,8 +21,6 @@
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/network.h"
-
-#define SQLITE_OPEN_READONLY 1
 
 /* Podman is the parent of netavark, our parent. */
 static bool find_database(char ret[PATH_MAX])
@@ -67,24 +64,12 @@ static json_t *read_container_config(const char *path, const char *id)
 	AUTO_FREE char *query = xasprintf(
 		"PRAGMA busy_timeout = 30000; SELECT JSON FROM ContainerConfig WHERE ID = '%s'",
 		id);
-	void *library, *db = NULL;
-	int (*open_db)(const char *path, void **ret, int flags, const char *vfs);
-	int (*run)(void *db, const char *sql, typeof(parse_row) *fn, void *data, char **error);
-	int (*close_db)(void *db);
 	json_t *config = NULL;
+	sqlite3 *db = NULL;
 
-	/* A static program, which has no interpreter, would load a C library that differs from its own. */
-	if (!getauxval(AT_BASE))
-		return NULL;
-	library = dlopen("libsqlite3.so.0", RTLD_LAZY);
-	if (!library)
-		return NULL;
-	*(void **)&open_db = dlsym(library, "sqlite3_open_v2");
-	*(void **)&run = dlsym(library, "sqlite3_exec");
-	*(void **)&close_db = dlsym(library, "sqlite3_close");
-	if (open_db(path, &db, SQLITE_OPEN_READONLY, NULL) == 0)
-		(void)run(db, query, parse_row, &config, NULL);
-	(void)close_db(db);
+	if (sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK)
+		(void)sqlite3_exec(db, query, parse_row, &config, NULL);
+	(void)sqlite3_close(db);
 
 	return config;
 }

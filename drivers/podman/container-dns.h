@@ -3,8 +3,7 @@
  * container-dns - a container's --dns, which netavark does not pass to plugins
  *
  * Podman has stored it in its SQLite database before it runs netavark, and holds no lock on that
- * meanwhile.  Its open files show where the database is, whatever its options.  The library is loaded
- * at run time: it is Podman's dependency, and a Podman with BoltDB or Buildah does not need it.
+ * meanwhile.  Its open files show where the database is, whatever its options.
  */
 #ifndef NETAVARK_CONTAINER_DNS_H
 #define NETAVARK_CONTAINER_DNS_H

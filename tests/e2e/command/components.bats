@@ -67,7 +67,7 @@ list_files() { find "$@" ! -type d ! -name manifest -printf '%P %y %m %l\n' | so
 	fails_with ev.h alone cni "${CC:-cc}" -E -include ev.h -x c /dev/null
 
 	fails_with 'are missing: libev. On Debian, make deps-helpers installs them' alone cni make "BUILD=$BUILD.new" helpers
-	fails_with 'are missing: dbus-1 smartcols libsodium libnl-genl-3.0 lmdb libmicrohttpd libev nanopb. ' alone cni make "BUILD=$BUILD.new"
+	fails_with 'are missing: dbus-1 smartcols sqlite3 libsodium libnl-genl-3.0 lmdb libmicrohttpd libev nanopb. ' alone cni make "BUILD=$BUILD.new"
 }
 
 # bats test_tags=slow

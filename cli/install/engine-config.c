@@ -11,12 +11,10 @@
 #include <unistd.h>
 
 #include "cli/install/config-edit-plan.h"
-#include "host/networks/containers-conf.h"
 #include "host/base/toml-edit.h"
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
@@ -247,20 +245,6 @@ static char *find_netavark_plugin_dir(const struct install_options *o)
 	return NULL;
 }
 
-static void note_settings_without_effect(const struct install_options *o, struct install_plan *p)
-{
-	struct dns_servers servers = { .count = 0 };
-	AUTO_FREE char *dns_conf_path = containers_conf_get_dns_servers(o->root_dir, &servers);
-	AUTO_FREE char *list = dns_servers_format(&servers);
-
-	if (dns_conf_path)
-		install_plan_add_note(
-			p,
-			"dns_servers of %s has no effect on heddle's networks: create "
-			"them with -o dns-servers=%s",
-			dns_conf_path, list);
-}
-
 static int plan_podman_netavark(const struct install_options *o, struct install_plan *p,
 				struct err *e)
 {
@@ -285,7 +269,6 @@ static int plan_podman_netavark(const struct install_options *o, struct install_
 		return r;
 	install_plan_add_note(p, "Podman stores its own networks; create one with: podman network "
 				 "create --driver heddle NETWORK");
-	note_settings_without_effect(o, p);
 
 	networks = *o->root_dir ? NULL : podman_find_prefix_network_dir();
 	if (networks)

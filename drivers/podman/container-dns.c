@@ -11,15 +11,20 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "host/networks/containers-conf.h"
+#include "host/networks/podman-isolation.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/dns-servers.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
+#include "lib/cni/firewall-conf.h"
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/kernel/nl.h"
+#include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
 /* Podman is the parent of netavark, our parent. */
@@ -81,64 +86,87 @@ static bool is_on_own_bridge(const struct network *net, const struct ip_addr *ip
 	       !net->has_preexisting_bridge && network_find_subnet(net, ip);
 }
 
-static bool is_on_any_own_bridge(const struct store *store, const struct ip_addr *ip)
+static const struct network *find_own_bridge(const struct network *list, size_t n,
+					     const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < store->n_networks; i++)
-		if (is_on_own_bridge(&store->networks[i], ip))
-			return true;
-	for (size_t i = 0; i < store->n_netavark_networks; i++)
-		if (is_on_own_bridge(&store->netavark_networks[i], ip))
-			return true;
+	for (const struct network *net = list; net < list + n; net++)
+		if (is_on_own_bridge(net, ip))
+			return net;
 
-	return false;
+	return nullptr;
 }
 
-/*
- * Return: NULL where the host's query would pass rules that the container's own does not: at the
- * host's addresses, and on other container networks.
- */
+/* Whether isolation lets the containers of @from reach the unpublished ports of @to.  @is_podmans: @to has Podman's driver */
+static bool can_reach_network(const struct network *from, const struct network *to, bool is_podmans)
+{
+	const struct firewall_conf client = conflist_get_firewall(from->conflist),
+				   server = conflist_get_firewall(to->conflist);
+	const bool is_server_open = is_podmans ? !podman_isolation_is_set(to)
+					       : server.isolation == FIREWALL_OPEN;
+
+	return network_is_bridge(to) && !to->internal && !server.ingress.drops_unlisted &&
+	       !client.strict_isolation && !server.strict_isolation &&
+	       (is_server_open || (network_is_bridge(from) && client.isolation == FIREWALL_OPEN));
+}
+
+/* Return: the PLACE of CONTAINER_DNS_ARG with its slash; "" if a container on @net cannot reach @server. */
 static const char *find_place(struct nl *nl, const struct store *store, const struct network *net,
 			      const struct ip_addr *server)
 {
+	const struct network *podmans =
+		find_own_bridge(store->netavark_networks, store->n_netavark_networks, server);
+	const struct network *other =
+		podmans ?: find_own_bridge(store->networks, store->n_networks, server);
 	const struct network_subnet *subnet = network_find_subnet(net, server);
 	struct allow_flow flow = { .peer = *server };
 
+	if (is_on_own_bridge(net, server) && ip_equal(server, &subnet->gateway))
+		return "gateway/";
 	allow_flow_locate(nl, &flow, false);
-	if (flow.peer_location == ALLOW_PLACE_HOST || flow.peer_location == ALLOW_PLACE_NONE)
-		return NULL;
+	if (flow.peer_location == ALLOW_PLACE_HOST)
+		return "host/";
+	if (flow.peer_location == ALLOW_PLACE_NONE)
+		return "special/";
 	if (is_on_own_bridge(net, server))
-		return network_subnet_is_reserved(subnet, server) ? NULL : "peer";
+		return network_subnet_is_reserved(subnet, server) ? "" : "peer/";
 	if (subnet)
-		return flow.is_peer_on_container_net ? "peer" : "lan";
-	if (flow.is_peer_on_container_net || is_on_any_own_bridge(store, server))
-		return NULL;
+		return flow.is_peer_on_container_net ? "peer/" : "lan/";
+	if (other && ip_equal(server, &network_find_subnet(other, server)->gateway))
+		return "host/";
+	if (other)
+		return can_reach_network(net, other, podmans) ? "lan/" : "";
+	/* Podman's default network has no file, and is open. */
+	if (flow.is_peer_on_container_net &&
+	    (strcmp(flow.peer_side_ifname, PODMAN_BRIDGE_PREFIX "0") != 0 ||
+	     conflist_get_firewall(net->conflist).strict_isolation))
+		return "";
 
-	return flow.peer_location == ALLOW_PLACE_LAN ? "lan" : "internet";
+	return flow.peer_location == ALLOW_PLACE_LAN ? "lan/" : "internet/";
 }
 
 char *container_dns_format_arg(const struct host_conf *host_conf, const char *id,
 			       const struct network *net)
 {
-	char path[PATH_MAX], text[DNS_SERVERS_MAX * (IP_STRLEN + 16)] = "", ip[IP_STRLEN];
+	char path[PATH_MAX], text[2 * DNS_SERVERS_MAX * (IP_STRLEN + 16)] = "", ip[IP_STRLEN];
 	AUTO_JSON json_t *config = find_database(path) ? read_container_config(path, id) : NULL;
-	struct dns_servers servers = { .count = 0 };
+	struct dns_servers servers = { .count = 0 }, defaults = { .count = 0 };
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
 	const json_t *item;
+	bool can_locate;
 	size_t i;
 
 	json_array_foreach(json_object_get(config, "dnsServer"), i, item)
 		(void)dns_servers_add_text(&servers, json_string_value(item) ?: "", NULL);
-	if (servers.count == 0 || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    store_load(host_conf, NULL, &store, NULL) < 0)
-		return NULL;
-	for (i = 0; i < servers.count; i++) {
-		const char *place = find_place(nl, &store, net, &servers.list[i]);
-
-		if (place)
-			text_append(text, sizeof(text), ",", "%s/%s", place,
-				    ip_str(&servers.list[i], ip));
-	}
+	can_locate = servers.count > 0 && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+		     store_load(host_conf, NULL, &store, NULL) == 0;
+	for (i = 0; i < servers.count; i++)
+		text_append(text, sizeof(text), ",", "%s%s",
+			    can_locate ? find_place(nl, &store, net, &servers.list[i]) : "",
+			    ip_str(&servers.list[i], ip));
+	free(containers_conf_get_dns_servers(&defaults));
+	for (i = 0; i < defaults.count; i++)
+		text_append(text, sizeof(text), ",", "default/%s", ip_str(&defaults.list[i], ip));
 
 	return *text ? xstrdup(text) : NULL;
 }

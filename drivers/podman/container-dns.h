@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * container-dns - a container's --dns, which netavark does not pass to plugins
+ * container-dns - a container's --dns and the dns_servers of containers.conf, which netavark does not pass to plugins
  *
- * Podman has stored it in its SQLite database before it runs netavark, and holds no lock on that
+ * Podman has stored --dns in its SQLite database before it runs netavark, and holds no lock on that
  * meanwhile.  Its open files show where the database is, whatever its options.
  */
 #ifndef NETAVARK_CONTAINER_DNS_H

@@ -35,13 +35,13 @@ static void parse_dns_servers(char *array, struct dns_servers *servers)
 	}
 }
 
-char *containers_conf_get_dns_servers(const char *root, struct dns_servers *ret)
+char *containers_conf_get_dns_servers(struct dns_servers *ret)
 {
 	static const struct toml_key key = { { "containers", "dns_servers" }, 2 };
 	AUTO(globfree) glob_t files = { 0 };
 	const char *file = NULL;
 
-	podman_conf_list_files(root, &files);
+	podman_conf_list_files("", &files);
 	for (size_t i = 0; i < files.gl_pathc; i++) {
 		AUTO_FREE char *value = podman_conf_read_value(files.gl_pathv[i], &key);
 

@@ -16,12 +16,11 @@ struct pools;
 
 /**
  * containers_conf_get_dns_servers() - the setting dns_servers
- * @root: "" or the directory that /etc is in
  * @ret: empty at first; gets the servers that a network could use
  *
  * Return: the file that sets it, owned by the caller; NULL if there are no such servers.
  */
-char *containers_conf_get_dns_servers(const char *root, struct dns_servers *ret);
+char *containers_conf_get_dns_servers(struct dns_servers *ret);
 
 /* Adds the setting default_subnet_pools, if any, to @pools.  Return: 0; -EINVAL for a pool that heddle cannot use. */
 int containers_conf_add_subnet_pools(struct pools *pools, struct err *e);

@@ -6,7 +6,7 @@
 # Host a runs the engine.  Host b is its router, and has the name servers.
 #
 # covers: drivers/podman/container-dns.*
-# covers: host/why/engine-resolver-files.* host/networks/containers-conf.* cli/doctor/{containers-conf,option-labels,podman-dns,quadlet}.*
+# covers: host/why/engine-resolver-files.* host/networks/{containers-conf,podman-isolation}.* cli/doctor/{option-labels,podman-dns,quadlet}.*
 
 # shellcheck disable=SC2034,SC2154 # PLACE_PIDS is an associative array of traffic.bash; the libraries set them
 
@@ -42,7 +42,7 @@ podman_container() {
 	PLACE_PIDS[$1]=$(podman5 a inspect --format '{{.State.Pid}}' "$1")
 }
 
-@test "Podman: install, doctor and why name settings of containers.conf that have no effect" {
+@test "Podman: dns_servers of containers.conf replaces the host's servers, and why names one that fails" {
 	local dir=/etc/containers/containers.conf.d
 	need_podman5
 	start_hosts
@@ -56,22 +56,30 @@ podman_container() {
 		  "$OUTSIDE",
 		]
 	END
-	says "create them with -o dns-servers=$OUTSIDE" install --engine podman
+	podman5 a network create --driver heddle office
+	podman5 a network create --driver heddle -o allow-egress=internet listed
+	podman5 a network create --driver heddle -o allow-egress=dev=wg0,dns -o dns-servers=10.99.0.9 tunnelled
+	heddle a network update --opt-rm dns-servers --allow-egress dev=wg0 tunnelled
+	podman_container app office
+	podman_container limited listed
+	podman_container vpn tunnelled
+	answers app 7
+	answers limited 7
+	not answers vpn 7
+
 	# Podman 6 has more directories, and sorts their files together.
 	on_host a mkdir ${dir/conf.d/rootful.conf.d}
 	on_host a tee ${dir/conf.d/rootful.conf.d}/30-root.conf <<<$'[containers]\ndns_servers = ["10.99.0.7"]'
-	says 'create them with -o dns-servers=10.99.0.7' install --engine podman
+	podman_container stale office
+	wait_for says "10.99.0.7 from dns_servers of ${dir/conf.d/rootful.conf.d}/30-root.conf" why stale wiki.example.org:80
 	on_host a mv ${dir/conf.d/rootful.conf.d}/{30,15}-root.conf
-	podman5 a network create --driver heddle office
-	podman_container app office
-	wait_for says "heddle network update --dns-servers $OUTSIDE office" why app wiki.example.org:80
-	[[ $output == *"dns_servers of $dir/20-office.conf"* ]]
-	wait_for says "heddle network update --dns-servers $OUTSIDE office" doctor
+	podman5 a restart -t 0 stale
+	PLACE_PIDS[stale]=$(podman5 a inspect --format '{{.State.Pid}}' stale)
+	answers stale 7
 
-	heddle a network update --dns-servers $OUTSIDE office
-	[[ $(lookup app wiki.example.org A at=169.254.53.53) == 'NOERROR 192.0.2.7' ]]
-	podman5 a network create --driver heddle -o dns-servers=$OUTSIDE later
-	with_engines doctor --json | jq_true 'all(.check != "containers-conf")'
+	name_server a 127.0.0.9 9
+	heddle a network update --dns-servers 127.0.0.9 office
+	answers app 9
 }
 
 # new_subnet NAME [OPTION…]: creates a network through Podman
@@ -110,6 +118,8 @@ new_subnet() {
 }
 
 answers() { [[ $(lookup "$1" wiki.example.org A at=169.254.53.53) == "NOERROR 192.0.2.$2" ]]; }
+is_refused() { [[ $(lookup "$1" wiki.example.org A at=169.254.53.53) =~ ^(NXDOMAIN|SERVFAIL|REFUSED) ]]; }
+resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.'* ]]; }
 
 @test "Podman: --dns counts only for a server that the container could reach itself" {
 	need_podman5
@@ -126,21 +136,33 @@ answers() { [[ $(lookup "$1" wiki.example.org A at=169.254.53.53) == "NOERROR 19
 	answers app 53
 	answers plain 7
 	with_engines doctor --json | jq_true 'all(.check != "podman-dns")'
-	podman_container own office --dns 127.0.0.9 --dns 10.99.0.1
-	answers own 7
+	podman_container own office --dns 169.254.53.53 --dns 127.0.0.9 --dns 10.99.0.1
+	answers own 1
+	podman_container redundant office --dns 169.254.53.53
+	answers redundant 7
+	with_engines doctor --json | jq_true 'all(.check != "podman-dns")'
 
 	podman_container resolver apart --ip 10.83.0.53
+	name_server resolver 10.83.0.53 83
+	podman5 a network create --driver heddle -o isolate=false open
+	podman_container visitor open --dns 10.83.0.53
+	answers visitor 83
 	podman_container stranger office --dns 10.83.0.53
-	answers stranger 7
+	is_refused stranger
+	resolves_neighbour stranger plain
 	podman_container neighbour apart --dns 10.83.0.53
-	says 'container stranger has no effect' doctor
-	[[ $output != *'container neighbour has no effect'* ]]
-	wait_for says '10.83.0.53' why neighbour wiki.example.org:80
+	answers neighbour 83
+	says 'container stranger resolves no outside names' doctor
+	[[ $output != *'container neighbour'* ]]
+	wait_for says 'does not let it reach its --dns 10.83.0.53' why stranger wiki.example.org:80
 	heddle a network update -o icc=false apart
-	says 'container neighbour has no effect' doctor
+	says 'container neighbour resolves no outside names' doctor
 
 	heddle a network update --allow-egress internet office
-	answers app 7
+	is_refused app
+	is_refused own
+	heddle a network update --allow-egress internet,host:53 office
+	answers own 1
 	heddle a network update --allow-egress internet,10.99.0.53 office
 	answers app 53
 	heddle a network update --allow-egress-add wiki.example.org office
@@ -159,25 +181,32 @@ answers() { [[ $(lookup "$1" wiki.example.org A at=169.254.53.53) == "NOERROR 19
 	podman5 a network create --driver heddle --dns $OUTSIDE --subnet 10.82.0.0/24 -o icc=false apart
 	podman5 a network create --driver heddle --dns $OUTSIDE --subnet 10.83.0.0/24 -o allow-egress=internet stack
 	podman5 a network create --driver heddle --dns $OUTSIDE -o no_default_route=true routeless
-	podman_container stranger office --dns 10.81.0.1 --dns 10.83.0.53
+	podman_container stranger office --dns 10.83.0.53
 	podman_container neighbour apart --dns 10.82.0.53
 	podman_container member stack --dns 10.83.0.53
 	podman_container inside routeless --dns 10.99.0.53
-	answers stranger 7
-	answers neighbour 7
-	says 'container inside has no effect' doctor
-	[[ $output != *'container member has no effect'* ]]
+	is_refused stranger
+	is_refused neighbour
+	says 'container inside resolves no outside names' doctor
+	[[ $output != *'container member'* ]]
 }
 
-@test "Podman: doctor names a container whose --dns has no effect, until its network has that server" {
+@test "Podman: doctor names a container whose --dns is refused or ignored, until its network has that server" {
 	need_podman5
 	start_hosts
 	podman5_host a
 	podman5 a network create --driver heddle -o allow-egress=internet office
 	podman_container app office --dns $OUTSIDE
+	says 'warning  podman-dns: the Podman container app resolves no outside names' doctor
+	heddle a network update --allow-egress-add wiki.example.org office
 	says "note     podman-dns: --dns $OUTSIDE (dns: in Compose) of the Podman container app has no effect" doctor
-	heddle a network update -o dns-servers=$OUTSIDE office
-	[[ $(lookup app wiki.example.org A at=169.254.53.53) == 'NOERROR 192.0.2.7' ]]
+	heddle a network update --allow-egress internet office
+
+	# The step of NEWS.md
+	podman5 a rm --force --time 0 app
+	heddle a network update --dns-servers $OUTSIDE office
+	podman_container app office
+	answers app 7
 	with_engines doctor --json | jq_true 'all(.check != "podman-dns")'
 }
 

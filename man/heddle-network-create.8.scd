@@ -139,7 +139,7 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 
 *isolate* (boolean or *strict*, default true)
 	Block traffic between this network and other isolated networks, except to published ports. *strict* extends the blocking to heddle networks
-	that have *isolate=false*.
+	that have *isolate=false*, and to all of Podman's own.
 
 *com.docker.network.bridge.enable_ip_masquerade*, *ip-masq* (boolean, default true)
 	Masquerade outbound traffic. On a bridge network masquerading also covers addresses in the subnet that a container adds itself, such as a

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* attach - setup and teardown: attach one container to one network, or detach it; see plugin.h */
 #include <jansson.h>
+#include <net/if.h>
 
 #include "host/attachments/result-cache.h"
 #include "host/attachments/container-attach.h"
 #include "host/networks/bridge.h"
 #include "host/networks/ownership.h"
+#include "host/networks/podman-isolation.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -112,14 +114,26 @@ static int attach_container(const struct host_conf *host_conf, const struct requ
 	return 0;
 }
 
+/* For hosts without heddle-repair, and for rootless Podman: the container that creates the bridge does the watcher's job. */
+static void prepare_isolation(const struct host_conf *host_conf, const struct network *net)
+{
+	AUTO(store_clear) struct store s = { 0 };
+
+	if (net->bridge_or_parent && !if_nametoindex(net->bridge_or_parent) &&
+	    store_load_skip_bridge_subnet(host_conf, &s, nullptr) == 0)
+		podman_isolation_sync(&s);
+}
+
 int netavark_handle_setup(const struct host_conf *host_conf, const char *netns, json_t *doc,
 			  json_t **ret, struct err *e)
 {
 	AUTO(netavark_request_clear) struct request request = { 0 };
 	int r = netavark_parse_setup_request(host_conf, doc, &request, e);
 
-	if (r == 0)
+	if (r == 0) {
+		prepare_isolation(host_conf, request.net);
 		r = attach_container(host_conf, &request, netns, ret, e);
+	}
 	if (r < 0 && request.is_podman_network && request.net)
 		(void)remove_unused_bridge(host_conf, request.net, NULL);
 

@@ -11,9 +11,9 @@
 
 /* Together these have all chains of both tables, except those that have the prefixes. */
 static const struct ruleset *const rulesets[] = {
-	&ruleset_publish, &ruleset_pod_ports,	    &ruleset_names, &ruleset_input,
-	&ruleset_relay,	  &ruleset_overlay_guard,   &ruleset_reset, &ruleset_lan_inet,
-	&ruleset_bridge,  &ruleset_lan_bridge_tags,
+	&ruleset_publish,  &ruleset_pod_ports,	   &ruleset_names,	     &ruleset_input,
+	&ruleset_relay,	   &ruleset_overlay_guard, &ruleset_podman,	     &ruleset_reset,
+	&ruleset_lan_inet, &ruleset_bridge,	   &ruleset_lan_bridge_tags,
 };
 static const char *const prefixes[] = { "allow_", "icc_", "reopened_" };
 

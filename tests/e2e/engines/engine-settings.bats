@@ -210,6 +210,43 @@ resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.
 	with_engines doctor --json | jq_true 'all(.check != "podman-dns")'
 }
 
+@test "Podman: its own isolated networks stay closed to a stack that has moved" {
+	need_podman5
+	start_hosts
+	podman5_host a
+	podman5 a network create --subnet 10.89.1.0/24 -o isolate=true data
+	podman5 a network create --subnet 10.89.2.0/24 plain
+	podman5 a network create --driver heddle web
+	podman5 a network create --driver heddle -o isolate=strict strict
+	podman5 a network create --driver heddle -o isolate=false open
+	podman_container db data --ip 10.89.1.9 -p 8000:80
+	podman_container cache plain --ip 10.89.2.9
+	podman_container first podman --ip 10.88.0.9
+	for name in db cache first; do listen $name 80; done
+	for name in web strict open; do podman_container "on-$name" $name; done
+	wait_for connects on-open 10.89.1.9 80
+	wait_for connects on-web 10.89.2.9 80
+	wait_for connects on-web 10.88.0.9 80
+	wait_for connects on-strict 10.99.0.1 8000
+	[[ $(connect_briefly on-web 10.89.1.9 80) == nothing ]]
+	[[ $(connect_briefly on-strict 10.89.2.9 80) == nothing && $(connect_briefly on-strict 10.88.0.9 80) == nothing ]]
+	wait_for says isolat why on-web 10.89.1.9:80
+
+	# The step of NEWS.md
+	podman5 a network connect data on-web
+	wait_for connects on-web 10.89.1.9 80
+
+	is_listed() { on_host a nft list set inet heddle podman_shut | grep -q "$1"; }
+	host_background a env "CNI_PATH=$PLUGINS" "$HEDDLE" repair --watch >/dev/null 2>&1
+	disown
+	podman5 a network create --interface-name later0 -o isolate=strict later
+	wait_for is_listed later0
+	on_host a nft flush ruleset
+	wait_for is_listed later0
+	podman5 a network rm later
+	wait_for not is_listed later0
+}
+
 # quadlet LINE…: writes photos.network, and does what a daemon-reload and a start of its unit do
 quadlet() {
 	local command

@@ -100,11 +100,11 @@ load_back() {
 	diff <(compared "$BATS_TEST_TMPDIR/saved") <(compared "$BATS_TEST_TMPDIR/loaded") || fail "what was loaded is listed otherwise"
 }
 
-# unused: empty sets and maps, except those filled by netd, for firewalld's zones, from the packet path or by
+# unused: empty sets and maps, except those filled by netd, for firewalld's zones, for Podman's bridges, from the packet path or by
 # heddle-ports
 unused() {
 	in_ns host nft -j list ruleset | jq -r '.nftables[] | .set // .map // empty
-		| select(.table == "heddle" and .elem == null and (.name | test("^(spanning|ways|detour|filtered|zoned|[ie][0-9a-f]{14}_)") | not)).name'
+		| select(.table == "heddle" and .elem == null and (.name | test("^(podman|spanning|ways|detour|filtered|zoned|[ie][0-9a-f]{14}_)") | not)).name'
 }
 
 @test "a ruleset with every feature in use is unchanged by an nft save and load" {

@@ -14,7 +14,8 @@ struct err;
 
 /*
  * In the network @doc of a create request, turn option labels into options, and enable DNS if it is
- * Compose's.  The options are not validated.  Return: 0; -EINVAL if a label contradicts an option.
+ * Compose's.  The options are not validated.  Return: 0; -EINVAL if a label contradicts an option,
+ * or if Compose's network has no such label although its file may have driver_opts.
  */
 int compat_api_apply_labels(json_t *doc, struct err *e);
 

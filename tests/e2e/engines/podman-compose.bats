@@ -42,6 +42,8 @@ stack_up() {
 	heddle a network create --subnet 10.7.1.0/24 shared >/dev/null
 	attach_mon
 	write_stack
+	# The step of NEWS.md for a network without options.
+	sed -i '/internal: true/a\    labels: {heddle.opt.dns: "true"}' "$BATS_TEST_TMPDIR/shop.yaml"
 	compose a shop up --detach
 }
 
@@ -55,7 +57,7 @@ stack_up() {
 	[[ $(heddle a ps --format '{{.Name}}') == mon ]]
 }
 
-@test "labels give a network its allow-list, or refer to an existing network" {
+@test "labels give a network its allow-list, or refer to an existing network, and driver_opts alone are refused" {
 	heddle a network create --subnet 10.7.1.0/24 --internal shared
 	cat >"$BATS_TEST_TMPDIR/job.yaml" <<-END
 		services:
@@ -67,6 +69,9 @@ stack_up() {
 		    labels: {heddle.opt.allow-egress: "$OUTSIDE:7000"}
 		  other: {driver: heddle, labels: {heddle.opt.network: shared}}
 	END
+	grep -v 'labels: {heddle.opt.allow' "$BATS_TEST_TMPDIR/job.yaml" >"$BATS_TEST_TMPDIR/lost.yaml"
+	run compose a lost up --detach
+	[[ $status != 0 && $output == *'Podman drops driver_opts'*'if it has no options'* ]] || fail "$output"
 	compose a job up --detach
 	track_by_engine job-app-1
 	wait_for connects job-app-1 "$OUTSIDE" 7000

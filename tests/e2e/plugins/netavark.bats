@@ -246,9 +246,14 @@ move_networks() {
 	refused 'under another name, with a different value'
 }
 
+# Compose's hash of a network that has only a name and a driver.
+BARE_SHOP=".labels[\"com.docker.compose.config-hash\"] = \"$(printf '{"name":"shop","driver":"heddle","ipam":{}}' | sha256sum | cut -c -64)\""
+
 @test "create: only Compose's networks get DNS unasked, and can refer to a network that has it" {
 	local compose='.labels = {"com.docker.compose.network": "default"}'
 	podman_create shop "$compose"
+	refused 'Podman drops driver_opts'
+	podman_create shop "$compose | $BARE_SHOP"
 	assert_json '.options.dns == "true"'
 	podman_create plain '.labels = {"com.docker.compose.project": "shop"}'
 	assert_json '.options.dns == null'
@@ -261,7 +266,7 @@ move_networks() {
 
 @test "doctor notes Compose's lost driver_opts and labels that are not in effect, which change no existing network" {
 	local file=$NETWORKS/shop.json
-	podman_create shop '.labels = {"com.docker.compose.network": "default"}'
+	podman_create shop '.labels = {"com.docker.compose.network": "default"}'" | $BARE_SHOP"
 	capture heddle a doctor
 	((status == 0)) && [[ $out == *'note'*'driver_opts for the network shop'*heddle.opt.OPTION* ]] || fail "a note"
 	heddle a network update --label-add heddle.opt.icc=false shop

@@ -134,6 +134,11 @@ A default host address
 	ports, and shows them at 0.0.0.0, if it chooses all their numbers, if the network lists exposed ports, or with _ports=docker_.
 	A network without the option, or with 0.0.0.0, has that of the driver _bridge_ in dockerd's _default-network-opts_, from each container's next start.
 	*docker ps* shows 0.0.0.0 if docker_gwbridge is older than that setting, and no port if it has another address.
+	If daemon.json names the option but heddle cannot read that file, the address is 127.0.0.1.
+
+dockerd's other defaults
+	A bridge network that Docker creates gets the MTU and _enable_icc_ of the driver _bridge_ in _default-network-opts_, unless it has its own.
+	Repeat other options there under the key _heddle_.
 
 Relayed clients
 	If docker_gwbridge has IPv6, only TCP is relayed.

@@ -20,12 +20,12 @@
 
 #define HOST_BINDING "com.docker.network.bridge.host_binding_ipv4"
 
-/* Return: unset for all addresses. */
+/* Return: unset for all addresses.  To Docker, :: means only those of IPv6. */
 static struct ip_addr parse_binding(const char *text)
 {
 	struct ip_addr ip;
 
-	if (ip_parse(text, &ip) < 0 || ip_is_unspecified(&ip))
+	if (ip_parse(text, &ip) < 0 || (ip.family == AF_INET && ip_is_unspecified(&ip)))
 		return (struct ip_addr){ 0 };
 	return ip;
 }
@@ -34,15 +34,16 @@ static struct ip_addr parse_binding(const char *text)
 static struct ip_addr get_address_of_dockerd(const struct network *net)
 {
 	const struct ip_addr own = driver_options_get(net).default_host_ip;
-	AUTO_JSON json_t *defaults = NULL;
-	AUTO_FREE char *flag = NULL;
+	AUTO_FREE char *text = NULL;
 
 	if (ip_is_set(&own))
 		return (struct ip_addr){ 0 };
-	flag = dockerd_process_get_prefixed_flag("default-network-opt", "bridge=" HOST_BINDING "=");
-	(void)dockerd_process_get_setting("default-network-opts", &defaults, NULL);
+	/* dockerd also reads UTF-16.  The address is unknown then, so open the ports to nobody else. */
+	if (dockerd_process_get_bridge_default(HOST_BINDING, &text) < 0 &&
+	    dockerd_process_config_has_word("host_binding_ipv4"))
+		return parse_binding("127.0.0.1");
 
-	return parse_binding(flag ?: json_text(json_object_get(defaults, "bridge"), HOST_BINDING));
+	return parse_binding(text ?: "");
 }
 
 struct ip_addr host_binding_get_address(const struct network *net)

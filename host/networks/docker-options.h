@@ -13,6 +13,8 @@
 struct err;
 struct network;
 
+#define DOCKER_OPTION_MTU      "com.docker.network.driver.mtu"
+#define DOCKER_OPTION_ICC      "com.docker.network.bridge.enable_icc"
 #define DOCKER_OPTION_INTERNAL "com.docker.network.internal"
 
 /* Options of a container's endpoint. */

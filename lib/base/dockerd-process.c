@@ -163,25 +163,63 @@ int dockerd_process_parse_config(char *text, size_t len, const char *path, json_
 	return 0;
 }
 
+/* @ret: owned by the caller; NULL if the file is missing */
+static int read_config_text(const char *path, char **ret, size_t *len, struct err *e)
+{
+	AUTO_FD int fd = dockerd_process_open(path, O_RDONLY | O_NONBLOCK);
+	int r;
+
+	if (fd < 0)
+		return fd == -ENOENT ? 0 : err_sys(e, -fd, "open %s", path);
+	r = file_read(fd, CONFIG_MAX, ret, len);
+
+	return r < 0 ? err_sys(e, -r, "read %s", path) : 0;
+}
+
 int dockerd_process_read_config(json_t **ret, struct err *e)
 {
 	AUTO_FREE char *flag = dockerd_process_get_flag("config-file"), *text = NULL;
 	const char *path = flag ?: DOCKERD_CONFIG;
-	AUTO_FD int fd = dockerd_process_open(path, O_RDONLY | O_NONBLOCK);
-	size_t len;
+	size_t len = 0;
+	const int r = read_config_text(path, &text, &len, e);
+
+	if (r < 0)
+		return r;
+	if (text)
+		return dockerd_process_parse_config(text, len, path, ret, e);
+	*ret = NULL;
+
+	return 0;
+}
+
+bool dockerd_process_config_has_word(const char *word)
+{
+	AUTO_FREE char *flag = dockerd_process_get_flag("config-file"), *text = NULL;
+	size_t len = 0, kept = 0;
+
+	(void)read_config_text(flag ?: DOCKERD_CONFIG, &text, &len, NULL);
+	for (size_t i = 0; text && i < len; i++)
+		if (text[i])
+			text[kept++] = text[i];
+
+	return text && memmem(text, kept, word, strlen(word));
+}
+
+int dockerd_process_get_bridge_default(const char *key, char **ret)
+{
+	AUTO_FREE char *prefix = xasprintf("bridge=%s=", key);
+	AUTO_JSON json_t *defaults = NULL;
+	const char *value;
 	int r;
 
-	if (fd == -ENOENT) {
-		*ret = NULL;
+	*ret = dockerd_process_get_prefixed_flag("default-network-opt", prefix);
+	if (*ret)
 		return 0;
-	}
-	if (fd < 0)
-		return err_sys(e, -fd, "open %s", path);
-	r = file_read(fd, CONFIG_MAX, &text, &len);
-	if (r < 0)
-		return err_sys(e, -r, "read %s", path);
+	r = dockerd_process_get_setting("default-network-opts", &defaults, NULL);
+	value = json_string_value(json_object_get(json_object_get(defaults, "bridge"), key));
+	*ret = value ? xstrdup(value) : NULL;
 
-	return dockerd_process_parse_config(text, len, path, ret, e);
+	return r;
 }
 
 int dockerd_process_get_setting(const char *key, json_t **ret, struct err *e)

@@ -69,6 +69,12 @@ int dockerd_process_read_config(json_t **ret, struct err *e);
  */
 int dockerd_process_get_setting(const char *key, json_t **ret, struct err *e);
 
+/* Whether that file contains the ASCII @word, also if it is in UTF-16 or is no valid JSON. */
+bool dockerd_process_config_has_word(const char *word);
+
+/* The option @key that dockerd gives its new bridge networks.  @ret: owned by the caller; NULL: none.  Return: as above. */
+int dockerd_process_get_bridge_default(const char *key, char **ret);
+
 /* Return: 1 if that boolean setting is false; 0 if it is not; as dockerd_process_get_setting(). */
 int dockerd_process_has_disabled(const char *key, struct err *e);
 

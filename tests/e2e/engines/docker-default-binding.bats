@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# host_binding_ipv4 in dockerd's default-network-opts holds on heddle's networks.  Host a runs dockerd; host b is a machine outside.
+# dockerd's default-network-opts hold on heddle's networks.  Host a runs dockerd; host b is a machine outside.
 #
 # covers: drivers/docker/host-binding.* lib/base/dockerd-process.*
 
@@ -53,5 +53,48 @@ is_only_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $
 	dockerd_start a --default-network-opt "bridge=$BINDING=127.0.0.1" --default-network-opt bridge=com.docker.network.driver.mtu=1400
 
 	serve plain plain -p 8003:80
+	is_only_local 8003
+}
+
+@test "a new network inherits the MTU and enable_icc, and doctor names the other defaults" {
+	on_host a tee /run/daemon.json <<-END
+		{"default-network-opts": {"bridge": {"com.docker.network.driver.mtu": "1450", "com.docker.network.bridge.enable_icc": "false",
+			"com.docker.network.bridge.enable_ip_masquerade": "true"}}}
+	END
+	docker_host a --config-file /run/daemon.json
+	for driver in bridge heddle; do
+		docker a network create -d $driver --subnet 10.70.0.0/24 stack
+		serve db stack --ip 10.70.0.9
+		run_tracked app stack --stop-signal KILL
+		wait_for connects a 10.70.0.9 80
+		[[ $(at app ip -o link show eth0) == *' mtu 1450 '* && $(connect_briefly app 10.70.0.9 80) == nothing ]]
+		[[ $driver == bridge || $(heddle a why app 10.70.0.9:80) == *icc* ]]
+		docker a rm --force db app
+		docker a network rm stack
+	done
+	run heddle a doctor
+	[[ $output == *'enable_ip_masquerade=true in default-network-opts'* && $output != *mtu=* ]] || fail "$output"
+
+	# The step of NEWS.md
+	docker a network create -d heddle --subnet 10.71.0.0/24 -o icc=true -o mtu=1400 open
+	serve db open --ip 10.71.0.9
+	run_tracked app open --stop-signal KILL
+	wait_for connects app 10.71.0.9 80
+	[[ $(at app ip -o link show eth0) == *' mtu 1400 '* ]]
+}
+
+@test "a default address of :: is for IPv6 only, and one in an unreadable file counts as 127.0.0.1" {
+	local config="{\"default-network-opts\": {\"bridge\": {\"$BINDING\": \"::\"}}}"
+	on_host a tee /run/daemon.json <<<"$config"
+	docker_host a --config-file /run/daemon.json
+	network_new a dual --ipv6
+	serve six dual -p 8001:80
+	serve both dual -p 0.0.0.0:8002:80
+	wait_for connects b $HOST 8002
+	wait_for connects a ::1 8001
+	[[ $(connect_briefly b $HOST 8001) == nothing ]]
+
+	iconv -t UTF-16 <<<"$config" | on_host a tee /run/daemon.json >/dev/null
+	serve unknown dual -p 8003:80
 	is_only_local 8003
 }

@@ -41,9 +41,10 @@ struct network_request {
 	bool ipv4_given, ipv6_given;		  /* explicit flags, which --config-from forbids */
 	bool wants_swarm_ingress;
 	bool skips_host_address_checks; /* allow a subnet that overlaps the host's LAN */
-	bool deletes_existing_bridge;	/* the bridge exists, but is deleted with the network */
-	bool dns_by_default;		/* enable DNS, unless containers cannot reach the host */
-	bool already_has_containers;	/* it already has containers, so overlaps are tolerated */
+	bool protects_router; /* even then, refuse a gateway that has the router's address */
+	bool deletes_existing_bridge; /* the bridge exists, but is deleted with the network */
+	bool dns_by_default;	      /* enable DNS, unless containers cannot reach the host */
+	bool already_has_containers;  /* it already has containers, so overlaps are tolerated */
 	bool may_span_cluster; /* it may become a cluster network: avoid all nodes' subnets */
 	enum creator creator;
 	const char *docker_network_id; /* with CREATOR_DOCKER; borrowed */

@@ -43,7 +43,7 @@ const struct route *router_conflict_find(const struct network *net,
 	return NULL;
 }
 
-void router_conflict_warn(const struct network *net)
+int router_conflict_check(const struct network *net, bool is_refused, struct err *e)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
@@ -51,21 +51,29 @@ void router_conflict_warn(const struct network *net)
 
 	if (!is_bridge_the_gateway(net) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    route_list_all(nl, 0, &routes, NULL) < 0)
-		return;
+		return 0;
 	for (size_t i = 0; i < net->n_subnets; i++) {
 		const struct route *route = router_conflict_find(net, &net->subnets[i], &routes);
 		char router[IP_STRLEN], ifname[IF_NAMESIZE] = "?";
+		int r;
 
 		if (!route)
 			continue;
 		if_indextoname((unsigned int)route->ifindex, ifname);
-		(void)err_msg(&warning, EINVAL,
-			      "the gateway %s of network %s is this host's router on %s: the host "
-			      "takes the router's address for the bridge, loses the router, and "
-			      "answers for it on the LAN",
-			      ip_str(&route->gw, router), net->name, ifname);
+		r = err_msg(is_refused ? e : &warning, EINVAL,
+			    "the gateway %s of network %s is this host's router on %s: the host "
+			    "takes the router's address for the bridge, loses the router, and "
+			    "answers for it on the LAN",
+			    ip_str(&route->gw, router), net->name, ifname);
+		if (is_refused)
+			return err_advise(e, r, "; ",
+					  "choose another subnet or, for containers on that LAN, "
+					  "add -o parent=%s",
+					  ifname);
 		(void)err_advise_interrupting(&warning, 0, RECREATES_NETWORK, "; ",
 					      "remove the network, and choose another subnet");
 		notice_warn_error(&warning);
 	}
+
+	return 0;
 }

@@ -3,11 +3,12 @@
  * router-conflict - a bridge network whose gateway has the address of one of the host's routers
  *
  * The bridge gets that address.  The host then delivers its packets for the router to itself, and
- * answers the LAN's ARP requests for it.  Docker and --force may create such a network.
+ * answers the LAN's ARP requests for it.  Only --force may create such a network.
  */
 #ifndef NETWORKS_ROUTER_CONFLICT_H
 #define NETWORKS_ROUTER_CONFLICT_H
 
+struct err;
 struct network;
 struct network_subnet;
 struct route;
@@ -24,7 +25,7 @@ const struct route *router_conflict_find(const struct network *net,
 					 const struct network_subnet *subnet,
 					 const struct route_list *routes);
 
-/* Warns of each such subnet of the new network @net, which has its conflist. */
-void router_conflict_warn(const struct network *net);
+/* Warns of each such subnet of the new network @net, which has its conflist.  Return: 0; with @is_refused, -EINVAL instead. */
+int router_conflict_check(const struct network *net, bool is_refused, struct err *e);
 
 #endif

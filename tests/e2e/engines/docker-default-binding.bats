@@ -98,3 +98,10 @@ is_only_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $
 	serve unknown dual -p 8003:80
 	is_only_local 8003
 }
+
+@test "a network whose gateway is the host's router is refused" {
+	on_host a ip route replace default via 10.99.0.2
+	docker_host a
+	docker_refused a 'add -o parent=eth0' network create -d heddle --subnet 10.99.0.0/24 --gateway 10.99.0.2 lan
+	docker a network create -d heddle --subnet 10.99.0.0/24 --gateway 10.99.0.2 -o parent=eth0 lan
+}

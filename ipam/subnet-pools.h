@@ -67,8 +67,8 @@ void subnet_pools_clear(struct pools *p);
  */
 int subnet_pools_parse(struct pools *p, const char *text, const char *name, struct err *e);
 
-/* Add the pool of one such @line, which has no comment.  Return: 0 or -EINVAL. */
-int subnet_pools_add(struct pools *p, const char *line, struct err *e);
+/* Add a pool of an engine's configuration, whose @base may have host bits.  Return: 0 or -EINVAL. */
+int subnet_pools_add_of_engine(struct pools *p, const char *base, const char *size, struct err *e);
 
 void subnet_pools_mark_used(struct pools *p, const struct pools_use *use);
 

@@ -85,9 +85,8 @@ static int read_subnet_pools(const char *file, struct pools *pools, struct err *
 	for (size_t i = 0; i < values.count; i++)
 		list_pool_words(values.items[i], &bases, &sizes);
 	for (size_t i = 0; i < bases.count; i++) {
-		AUTO_FREE char *line = xasprintf("%s size %s", bases.items[i],
-						 i < sizes.count ? sizes.items[i] : "0");
-		const int r = subnet_pools_add(pools, line, e);
+		const int r = subnet_pools_add_of_engine(pools, bases.items[i],
+							 i < sizes.count ? sizes.items[i] : "0", e);
 
 		if (r < 0)
 			return err_wrap(e, r, "default_subnet_pools of %s", file);

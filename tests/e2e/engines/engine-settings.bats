@@ -82,6 +82,21 @@ podman_container() {
 	answers app 9
 }
 
+subnet_of() { heddle a network inspect --format '{{(index .IPAM.Config 0).Subnet}}' "$1"; }
+
+@test "Docker: a new network gets a subnet of default-address-pools" {
+	need_dockerd
+	host_start a
+	on_host a tee /run/daemon.json <<<'{"default-address-pools": [{"base": "172.30.1.0/16", "size": 24}]}'
+	docker_host a --config-file /run/daemon.json
+	docker a network create theirs
+	network_new a ours
+	[[ $(subnet_of ours) == 172.30.*.0/24 ]]
+	docker a run --rm --network ours --network theirs bb true
+	# The step of NEWS.md
+	heddle a network create --subnet 10.48.0.0/20 fixed
+}
+
 # new_subnet NAME [OPTION…]: creates a network through Podman
 new_subnet() {
 	podman5 a network create --driver heddle "${@:2}" "$1" >/dev/null &&
@@ -107,8 +122,10 @@ new_subnet() {
 
 	# Podman's default network has 10.88.0.0/16.
 	on_host a cp /run/plain.conf $file
-	on_host a sed -i '/^\[network\]/a default_subnet_pools = [{"base" = "10.88.0.0/15", "size" = 24}]' $file
+	on_host a sed -i '/^\[network\]/a default_subnet_pools = [{"base" = "10.88.1.0/15", "size" = 24}]' $file
 	[[ $(new_subnet third) == 10.89.0.0/24 ]]
+	heddle a network create by-command
+	[[ $(subnet_of by-command) == 10.89.1.0/24 ]]
 	on_host a sed -i 's/"size" = 24/"size" = 31/' $file
 	capture new_subnet fourth
 	[[ $status != 0 && $errout == *"default_subnet_pools of $file"*'the size must be from 15 to 30'* ]] || fail "too small"

@@ -119,6 +119,10 @@ static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 		o++;
 	if (!o->name)
 		return ARGP_ERR_UNKNOWN;
+	/* Docker reads -d=bridge as -d bridge.  In -d =x and --driver==x, the sign is part of the value. */
+	if (arg && *arg == '=' && arg != state->argv[state->next - 1] &&
+	    state->argv[state->next - 1][1] != '-')
+		arg++;
 	for (named = o; is_option_alias(o);)
 		o--;
 	if (err_text_is_set(o->value_hint) && !arg)

@@ -368,7 +368,7 @@ on() {
 
 @test "options take effect in the kernel" {
 	local ip a b
-	create -o mtu=1400 kept && assert_ok
+	create -d=bridge -o=mtu=1400 kept && assert_ok
 	create -o icc=false apart && assert_ok
 	create -o isolate=false one && assert_ok
 	create -o isolate=false two && assert_ok

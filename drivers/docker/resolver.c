@@ -187,7 +187,7 @@ static void finish_pending_dns_query(struct resolver *resolver, size_t i, size_t
 
 /* Answer or forward a query.  Return: false if it has done neither, since @may_wait and the verdict is premature. */
 static bool handle_dns_udp_query(struct resolver *resolver, const struct sockaddr_in *client,
-				 const uint8_t *packet, size_t len, bool may_wait)
+				 uint8_t *packet, size_t len, bool may_wait)
 {
 	const bool has_room = resolver->n_pending < resolver->max_pending;
 	struct pending p = { .client = *client };
@@ -206,7 +206,7 @@ static bool handle_dns_udp_query(struct resolver *resolver, const struct sockadd
 		p.len = has_room ? make_servfail(packet, len, local_response) : 0;
 	if (p.verdict.result != LOOKUP_FOUND && has_room)
 		fd = connect_upstream(&p.verdict, SOCK_DGRAM | SOCK_NONBLOCK);
-	if (fd < 0 || send(fd, packet, len, 0) < 0) {
+	if (fd < 0 || send(fd, packet, dns_remove_cookie(packet, len), 0) < 0) {
 		send_dns_udp_response(resolver, &p.client, local_response, p.len);
 		lookup_verdict_clear(&p.verdict);
 		return true;
@@ -346,7 +346,8 @@ static struct lookup_verdict look_up_dns_tcp_query(struct lookup *lookup, size_t
 
 static bool handle_dns_tcp_query(struct lookup *lookup, int client)
 {
-	const size_t len = dns_tcp_receive_message(client, query, IDLE_MS);
+	const size_t len =
+		dns_remove_cookie(query + 2, dns_tcp_receive_message(client, query, IDLE_MS));
 	size_t local_len = 0, remote_len = 0;
 	AUTO(lookup_verdict_clear) struct lookup_verdict v = { 0 };
 	AUTO_FD int upstream_fd = -1;

@@ -70,6 +70,7 @@ static void parse_edns_record(const uint8_t *packet, size_t len, size_t at, stru
 			return;
 		if (n <= additional && dns_get16(packet + at) == TYPE_OPT) {
 			q->has_edns = true;
+			q->last_opt_at = n == 1 ? at : 0;
 			q->edns_version = packet[at + 5];
 			q->dnssec_ok = packet[at + 6] & FLAG_DO;
 			if (dns_get16(packet + at + 2) > DNS_UDP_SIZE)
@@ -101,6 +102,29 @@ int dns_parse_query(const uint8_t *packet, size_t len, struct dns_query *ret)
 	*ret = q;
 
 	return 0;
+}
+
+size_t dns_remove_cookie(uint8_t *packet, size_t len)
+{
+	constexpr uint16_t cookie_code = 10;
+	struct dns_query q;
+	size_t start, size;
+
+	if (dns_parse_query(packet, len, &q) < 0 || !q.last_opt_at)
+		return len;
+	start = q.last_opt_at + RECORD_FIXED;
+	if (start + dns_get16(packet + start - 2) != len)
+		return len;
+	for (size_t at = start; at + 4 <= len; at += size) {
+		size = 4u + dns_get16(packet + at + 2);
+		if (dns_get16(packet + at) != cookie_code || at + size > len)
+			continue;
+		memmove(packet + at, packet + at + size, len - at - size);
+		dns_put16(packet + start - 2, len - size - start);
+		return len - size;
+	}
+
+	return len;
 }
 
 /* Return: the length of @name before @suffix; 0 if it does not end in @suffix. */

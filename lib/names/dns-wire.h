@@ -39,6 +39,7 @@ struct dns_query {
 	uint16_t type, class;
 	size_t question_end; /* offset of the end of the question section */
 	bool has_edns;	     /* the response then has an OPT record, too */
+	size_t last_opt_at;  /* offset of that record's type, if it is the last record; else 0 */
 	bool dnssec_ok;
 	uint8_t edns_version;
 	size_t max_udp_response_len; /* the client's maximum UDP response size */
@@ -55,6 +56,12 @@ struct dns_query {
  * header; -EINVAL for DNS_FORMERR; -EOPNOTSUPP for an opcode other than QUERY.
  */
 int dns_parse_query(const uint8_t *packet, size_t len, struct dns_query *ret);
+
+/*
+ * Remove the EDNS option COOKIE from a query that is forwarded.  A client that has got a server's cookie discards all responses
+ * without one (RFC 7873, section 5.3), such as ours for containers.  A signed query stays as it is.  Return: the new length.
+ */
+size_t dns_remove_cookie(uint8_t *packet, size_t len);
 
 /* Parse a reverse name such as "2.0.0.10.in-addr.arpa". Return: false if it is not one. */
 bool dns_parse_reverse_name(const char *name, struct ip_addr *ret);

@@ -440,10 +440,12 @@ struct upstream_query *upstream_start_query(struct ev_loop *loop, const struct u
 		dns_query_is_single_label(&question) ||
 		(rq->fallback_len > 0 && rq->use_local_answer_on != DNS_FALLBACK_ON_NXDOMAIN);
 	q->failure_rcode = q->has_short_timeout ? DNS_NXDOMAIN : DNS_SERVFAIL;
-	dns_put16(q->frame, rq->len);
 	memcpy(q->frame + FRAME_PREFIX, rq->packet, rq->len);
+	q->rq.len = dns_remove_cookie(q->frame + FRAME_PREFIX, rq->len);
+	dns_put16(q->frame, q->rq.len);
 	if (rq->fallback_len > 0)
-		memcpy(q->frame + FRAME_PREFIX + rq->len, rq->fallback_response, rq->fallback_len);
+		memcpy(q->frame + FRAME_PREFIX + q->rq.len, rq->fallback_response,
+		       rq->fallback_len);
 	dns_put16(q->frame + FRAME_PREFIX, id);
 	ev_init(&q->next_server_timer, on_next_nameserver_timer);
 	ev_timer_init(&q->timeout, on_upstream_query_timeout,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* dns_answer_test - which addresses of an upstream response an egress list opens */
+/* dns_answer_test - which addresses of an upstream response an egress list opens, and what a forwarded query loses */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -76,6 +76,30 @@ static void test_only_long_ttls_are_lowered(void **)
 	assert_memory_equal(ttl + 16, "\0\0\0\5", 4);
 }
 
+#define QUERY(additional) "\0\1\1\0\0\1\0\0\0\0\0" additional "\3www\0\0\1\0\1"
+#define OPT(size)	  "\0\0\x29\4\0\0\0\0\0\0" size
+#define COOKIE                                                                                     \
+	"\0\x0a\0\x08"                                                                             \
+	"12345678"
+#define NSID "\0\3\0\0"
+#define TSIG "\0\0\xfa\0\xff\0\0\0\0\0\0"
+
+static void test_only_the_cookie_of_an_unsigned_query_is_removed(void **)
+{
+	uint8_t plain[] = QUERY("\1") OPT("\x14") NSID COOKIE NSID;
+	uint8_t with_tsig[] = QUERY("\2") OPT("\x0c") COOKIE TSIG;
+	uint8_t cut_short[] = QUERY("\1") OPT("\x05") "\0\x0a\0\x08"
+						      "1";
+	static const char wanted[] = QUERY("\1") OPT("\x08") NSID NSID;
+
+	assert_int_equal(dns_remove_cookie(plain, sizeof(plain) - 1), sizeof(wanted) - 1);
+	assert_memory_equal(plain, wanted, sizeof(wanted) - 1);
+	assert_int_equal(dns_remove_cookie(with_tsig, sizeof(with_tsig) - 1),
+			 sizeof(with_tsig) - 1);
+	assert_int_equal(dns_remove_cookie(cut_short, sizeof(cut_short) - 1),
+			 sizeof(cut_short) - 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -83,6 +107,7 @@ int main(void)
 		cmocka_unit_test(test_other_records_do_not_count),
 		cmocka_unit_test(test_loops_and_short_packets_end),
 		cmocka_unit_test(test_only_long_ttls_are_lowered),
+		cmocka_unit_test(test_only_the_cookie_of_an_unsigned_query_is_removed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -155,6 +155,7 @@ A renamed bridge
 
 If docker_gwbridge is missing and heddle cannot create it, as at boot after *docker network prune*, a container on a network with an enforced allow-list
 gets no spare. heddle then allocates its ports as with _ports=heddle_: they work, but *docker ps* shows them only after a restart of the container.
+With Docker 27 and earlier, the same happens if docker_gwbridge lacks _enable_icc=false_.
 If the container is also on an open network, give its ports fixed numbers on the host: one whose number Docker chooses is lost if the open network joins first.
 
 Stop the containers with an allow-list before you replace docker_gwbridge by hand.

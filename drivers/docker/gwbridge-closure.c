@@ -10,16 +10,22 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <linux/netlink.h>
+#include <string.h>
 #include <unistd.h>
 
+#include "host/networks/docker-options.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/dockerd-process.h"
 #include "lib/base/file.h"
+#include "lib/base/json.h"
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/dockerd-data-root.h"
+#include "lib/docker/dockerd-store.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-network.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -68,6 +74,20 @@ static bool has_other_users(struct nl *nl, int bridge)
 	return false;
 }
 
+/* The filters do not see what the bridge forwards between its ports. */
+static bool separates_spares(void)
+{
+	AUTO(engine_network_list_freep)
+	struct engine_network_list *networks = dockerd_store_read_networks();
+
+	engine_network_foreach(networks, network)
+		if (strcmp(network->name, DOCKER_GWBRIDGE) == 0 &&
+		    boolean_parse(json_text(network->options, DOCKER_OPTION_ICC)) != 0)
+			return false;
+
+	return true;
+}
+
 static bool add_hold(const char *id)
 {
 	AUTO_FD int lock = lock_acquire(LOCK, LOCK_MS), file = -1;
@@ -92,7 +112,7 @@ static bool add_hold(const char *id)
 bool gwbridge_closure_hold(const char *id)
 {
 	/* Otherwise the driver may be unable to enter the namespace, and to block the spare. */
-	if (dockerd_process_exists() && add_hold(id))
+	if (dockerd_process_exists() && separates_spares() && add_hold(id))
 		return true;
 	gwbridge_closure_release(id);
 

@@ -35,6 +35,7 @@
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/dockerd-gate.h"
+#include "lib/docker/dockerd-store.h"
 #include "drivers/docker/changed-containers.h"
 #include "drivers/docker/changed-lists.h"
 #include "drivers/docker/compat/adopt.h"
@@ -56,12 +57,12 @@
 
 /*
  * {"type": ["container", "plugin", "network"],
- *  "event": ["rename", "enable", "destroy", "connect", "disconnect", "health_status"]}
+ *  "event": ["rename", "enable", "destroy", "connect", "disconnect", "health_status", "start"]}
  */
 #define EVENTS                                                                                     \
 	"/events?filters=%7B%22type%22%3A%5B%22container%22%2C%22plugin%22%2C%22network%22%5D%2C"  \
 	"%22event%22%3A%5B%22rename%22%2C%22enable%22%2C%22destroy%22%2C%22connect%22%2C%22"       \
-	"disconnect%22%2C%22health_status%22%5D%7D"
+	"disconnect%22%2C%22health_status%22%2C%22start%22%5D%7D"
 
 /* Events were missed while dockerd or this process was not running. */
 static void refresh_all_containers(const struct driver *d)
@@ -200,6 +201,18 @@ static void sync_networks(const struct driver *d, struct network_sync *sync)
 	sync->due_ms = clock_ms() + RESYNC_MS;
 }
 
+/* No driver is called for a container that joins another's namespace, as a VPN client in a sidecar does. */
+static void refresh_shared_namespace(const struct driver *d, const char *id)
+{
+	static const char prefix[] = "container:";
+	AUTO(engine_container_freep)
+	struct engine_container *config = dockerd_store_read_host_config(id);
+
+	if (config && config->has_net_admin &&
+	    strncmp(config->network_mode, prefix, strlen(prefix)) == 0)
+		refresh_in_child(d, config->network_mode + strlen(prefix), REFRESH_SHARED);
+}
+
 /* @health: NULL if no service can exist */
 static void handle_docker_event(const struct driver *d, struct health_reporter *health, char *line,
 				struct network_sync *sync, struct retry *retry)
@@ -221,6 +234,8 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 		sync->due_ms = 0;
 	else if (health && event.kind == ENGINE_EVENT_HEALTH_CHANGED)
 		(void)health_reporter_run(health, event.container_id);
+	else if (event.kind == ENGINE_EVENT_CONTAINER_STARTED)
+		refresh_shared_namespace(d, event.container_id);
 	else if (event.kind == ENGINE_EVENT_CONTAINER_RENAMED)
 		refresh_in_child(d, event.container_id, REFRESH_NAMES);
 	/* dockerd may have moved the gateway and the ports.  After a Join, names may be missing. */

@@ -12,6 +12,7 @@ static const struct {
 	const char *type, *action_pattern;
 	enum engine_event_kind kind;
 } kinds[] = {
+	{ "container", "start", ENGINE_EVENT_CONTAINER_STARTED },
 	{ "container", "rename", ENGINE_EVENT_CONTAINER_RENAMED },
 	{ "container", "destroy", ENGINE_EVENT_CONTAINER_REMOVED },
 	{ "container", "health_status*", ENGINE_EVENT_HEALTH_CHANGED },

@@ -57,6 +57,17 @@ is_cut_off_without_tunnel() {
 	diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"
 }
 
+@test "the same holds for a VPN client in a sidecar" {
+	network_new a web --subnet 10.7.2.0/24
+	run_tracked app web -p 80 --stop-timeout 0
+	wait_for routes_via app 10.7.2.1
+	docker a run --detach --network container:app --cap-add NET_ADMIN --stop-timeout 0 bb
+	wait_for eval '[[ $(at app ip route show default) != *metric* ]]'
+	has_one_default_route app 10.7.2.1
+	is_cut_off_without_tunnel app $OUTSIDE
+	diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"
+}
+
 @test "it starts beside one of Docker's bridges in either order, also at boot" {
 	local name when orders=
 	(($(docker_major a) >= 28)) || skip "this Docker joins all networks before it adds a route"

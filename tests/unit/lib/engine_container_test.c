@@ -265,7 +265,7 @@ static void check_stored_files(const struct recording *engine)
 static void check_events(const struct recording *engine)
 {
 	static const enum engine_event_kind kinds[] = {
-		ENGINE_EVENT_CONNECTED,	      ENGINE_EVENT_OTHER,
+		ENGINE_EVENT_CONNECTED,	      ENGINE_EVENT_CONTAINER_STARTED,
 		ENGINE_EVENT_HEALTH_CHANGED,  ENGINE_EVENT_CONTAINER_RENAMED,
 		ENGINE_EVENT_DISCONNECTED,    ENGINE_EVENT_CONTAINER_REMOVED,
 		ENGINE_EVENT_NETWORK_REMOVED,

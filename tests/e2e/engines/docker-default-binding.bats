@@ -86,13 +86,28 @@ is_only_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $
 @test "a default address of :: is for IPv6 only, and one in an unreadable file counts as 127.0.0.1" {
 	local config="{\"default-network-opts\": {\"bridge\": {\"$BINDING\": \"::\"}}}"
 	on_host a tee /run/daemon.json <<<"$config"
-	docker_host a --config-file /run/daemon.json
+	docker_host a
 	network_new a dual --ipv6
+	docker a run --rm --network dual -p 80 bb true
+	dockerd_stop a
+	dockerd_start a --config-file /run/daemon.json
+	serve old dual -p 8000:80
+	wait_for 10 connects a ::1 8000
+	[[ $(connect_briefly b $HOST 8000) == nothing ]]
+
+	# A new docker_gwbridge has that address too.
+	docker a rm --force old
+	docker a network rm docker_gwbridge
 	serve six dual -p 8001:80
 	serve both dual -p 0.0.0.0:8002:80
 	wait_for connects b $HOST 8002
-	wait_for connects a ::1 8001
+	wait_for 10 connects a ::1 8001
 	[[ $(connect_briefly b $HOST 8001) == nothing ]]
+
+	network_new a direct --ipv6 -o ports=heddle
+	serve direct direct -p 8004:80
+	wait_for 10 connects a ::1 8004
+	[[ $(connect_briefly b $HOST 8004) == nothing ]]
 
 	iconv -t UTF-16 <<<"$config" | on_host a tee /run/daemon.json >/dev/null
 	serve unknown dual -p 8003:80
@@ -104,4 +119,14 @@ is_only_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $
 	docker_host a
 	docker_refused a 'add -o parent=eth0' network create -d heddle --subnet 10.99.0.0/24 --gateway 10.99.0.2 lan
 	docker a network create -d heddle --subnet 10.99.0.0/24 --gateway 10.99.0.2 -o parent=eth0 lan
+}
+
+@test "doctor names the settings of daemon.json that do not apply" {
+	on_host a tee /run/daemon.json <<<'{}'
+	docker_host a --config-file /run/daemon.json
+	# Not every dockerd accepts both keys.
+	on_host a tee /run/daemon.json <<<'{"ip-forward": false, "allow-direct-routing": true}'
+	on_host a sh -c 'echo 2 >/proc/sys/net/ipv4/ip_forward'
+	run heddle a doctor
+	[[ $output == *'ip-forward in daemon.json does not apply'*'allow-direct-routing in daemon.json'* ]] || fail "$output"
 }

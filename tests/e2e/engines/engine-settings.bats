@@ -5,10 +5,10 @@
 #
 # Host a runs the engine.  Host b is its router, and has the name servers.
 #
-# covers: drivers/podman/container-dns.*
+# covers: drivers/podman/container-dns.* tests/e2e/engines/engine-settings.tsv
 # covers: host/why/engine-resolver-files.* host/networks/{containers-conf,podman-isolation}.* cli/doctor/{option-labels,podman-dns,quadlet}.*
 
-# shellcheck disable=SC2034,SC2154 # PLACE_PIDS is an associative array of traffic.bash; the libraries set them
+# shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; PLACE_PIDS is an array of traffic.bash; the libraries set them
 
 load ../../lib/cluster
 load ../../lib/engine
@@ -42,11 +42,24 @@ podman_container() {
 	PLACE_PIDS[$1]=$(podman5 a inspect --format '{{.State.Pid}}' "$1")
 }
 
+@test "each key in the table of the engines' settings has its test, or a reason" {
+	local keys outcome evidence
+	while IFS=$'\t' read -r _ keys outcome evidence; do
+		case $outcome in
+		both | applied | doctor | refused) grep -h '^@test' "$TOP_DIR"/tests/e2e/*/"${evidence%%:*}.bats" | grep -qF "${evidence#*: }" ;;
+		irrelevant | unknown) [[ $evidence ]] ;;
+		*) false ;;
+		esac || fail "$keys: $outcome: $evidence"
+	done < <(grep -v '^#' "$BATS_TEST_DIRNAME/engine-settings.tsv")
+}
+
 @test "Podman: dns_servers of containers.conf replaces the host's servers, and why names one that fails" {
 	local dir=/etc/containers/containers.conf.d
 	need_podman5
 	start_hosts
 	podman5_host a
+	# With CONTAINERS_CONF, no other file counts.
+	on_host a sed -i 's/CONTAINERS_CONF=/CONTAINERS_CONF_OVERRIDE=/' "$PODMAN5_PATH/podman"
 	on_host a mkdir $dir
 	on_host a tee $dir/10-old.conf <<<$'[containers]\ndns_servers = ["10.99.0.9"]'
 	on_host a tee $dir/20-office.conf <<-END
@@ -82,7 +95,7 @@ podman_container() {
 	answers app 9
 }
 
-subnet_of() { heddle a network inspect --format '{{(index .IPAM.Config 0).Subnet}}' "$1"; }
+first_subnet() { heddle a network inspect --format '{{(index .IPAM.Config 0).Subnet}}' "$1"; }
 
 @test "Docker: a new network gets a subnet of default-address-pools" {
 	need_dockerd
@@ -91,7 +104,7 @@ subnet_of() { heddle a network inspect --format '{{(index .IPAM.Config 0).Subnet
 	docker_host a --config-file /run/daemon.json
 	docker a network create theirs
 	network_new a ours
-	[[ $(subnet_of ours) == 172.30.*.0/24 ]]
+	[[ $(first_subnet ours) == 172.30.*.0/24 ]]
 	docker a run --rm --network ours --network theirs bb true
 	# The step of NEWS.md
 	heddle a network create --subnet 10.48.0.0/20 fixed
@@ -125,7 +138,7 @@ new_subnet() {
 	on_host a sed -i '/^\[network\]/a default_subnet_pools = [{"base" = "10.88.1.0/15", "size" = 24}]' $file
 	[[ $(new_subnet third) == 10.89.0.0/24 ]]
 	heddle a network create by-command
-	[[ $(subnet_of by-command) == 10.89.1.0/24 ]]
+	[[ $(first_subnet by-command) == 10.89.1.0/24 ]]
 	on_host a sed -i 's/"size" = 24/"size" = 31/' $file
 	capture new_subnet fourth
 	[[ $status != 0 && $errout == *"default_subnet_pools of $file"*'the size must be from 15 to 30'* ]] || fail "too small"
@@ -155,15 +168,20 @@ resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.
 	with_engines doctor --json | jq_true 'all(.check != "podman-dns")'
 	podman_container own office --dns 169.254.53.53 --dns 127.0.0.9 --dns 10.99.0.1
 	answers own 1
+	on_host b ip address add 169.254.7.7/32 dev eth0
+	name_server b 169.254.7.7 77
+	podman_container cloud office --dns 169.254.7.7
+	answers cloud 77
 	podman_container redundant office --dns 169.254.53.53
 	answers redundant 7
-	with_engines doctor --json | jq_true 'all(.check != "podman-dns")'
+	with_engines doctor --json | jq_true '[.[] | select(.check == "podman-dns").finding] | length == 1 and (.[0] | contains("127.0.0.9"))'
 
 	podman_container resolver apart --ip 10.83.0.53
-	name_server resolver 10.83.0.53 83
+	host_background a nsenter --target "${PLACE_PIDS[resolver]}" --net "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/dns" 10.83.0.53=83 >/dev/null 2>&1
+	disown
 	podman5 a network create --driver heddle -o isolate=false open
 	podman_container visitor open --dns 10.83.0.53
-	answers visitor 83
+	wait_for answers visitor 83
 	podman_container stranger office --dns 10.83.0.53
 	is_refused stranger
 	resolves_neighbour stranger plain
@@ -178,7 +196,7 @@ resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.
 	heddle a network update --allow-egress internet office
 	is_refused app
 	is_refused own
-	heddle a network update --allow-egress internet,host:53 office
+	heddle a network update --allow-egress internet,host:53/udp office
 	answers own 1
 	heddle a network update --allow-egress internet,10.99.0.53 office
 	answers app 53

@@ -32,7 +32,7 @@ heddle service ps hello-world
 A service is a load balancer on a cluster network: a name and a virtual IP (VIP). Each connection to the VIP is forwarded to the same
 port on one of the service's tasks.
 
-_SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters, digits, '-' and '\_'. The names of a network's services
+_SERVICE_ is a name, an ID, or at least six characters of it. A name consists of up to 63 letters, digits, '-' and '\_'. The names of a network's services
 must differ in more than case.
 
 # CREATE

@@ -877,7 +877,7 @@ int store_find_network(const struct store *s, const char *ref, const struct netw
 		return 0;
 	}
 
-	for (size_t i = 0; *ref && i < s->n_networks; i++) {
+	for (size_t i = 0; strlen(ref) >= NETWORK_ID_PREFIX_MIN && i < s->n_networks; i++) {
 		if (strncmp(s->networks[i].id, ref, strlen(ref)) == 0) {
 			net = &s->networks[i];
 			n++;

@@ -18,6 +18,9 @@
 
 struct err;
 
+/* Characters that abbreviate the ID of a network or service.  Fewer could be an absent one's name, such as db. */
+constexpr size_t NETWORK_ID_PREFIX_MIN = 6;
+
 #define NETWORK_ID_DIGITS 64  /* hex digits; listings show the first 12 */
 #define NETWORK_NAME_MAX  128 /* cache files are named NETWORK-CONTAINERID-IFNAME */
 

@@ -45,8 +45,9 @@ static const struct effect openings[] = {
 /* A saved ruleset would bring back the rules of containers that are gone. */
 static const struct effect ends[] = {
 	{ "nft insert |nft add | -j ACCEPT| -j RETURN|FORWARD ACCEPT",
-	  "This lasts until the next reboot or reload of the firewall. To keep it, add it to the "
-	  "firewall's own file; do not save the live ruleset." },
+	  "This lasts until the next reboot or reload of the firewall. To keep it, follow \"Save "
+	  "and "
+	  "reload your own rules\" in heddle's docs/nftables.md; do not save the live ruleset." },
 	{ "sysctl -w ", "This lasts until the next reboot. To keep it, set it in /etc/sysctl.d." },
 	{ "ip route add |ip route replace | rule add |ethtool -K |tc qdisc del ",
 	  "This lasts until the next reboot. To keep it, add it to this host's network "

@@ -72,7 +72,8 @@ struct service *service_find_by_name_or_id(const struct services *svcs, const ch
 	for (struct service *s = svcs->services; s; s = s->next)
 		if (s->is_name_winner && strcmp(s->name, ref) == 0)
 			return s;
-	for (struct service *s = svcs->services; strlen(ref) >= NETWORK_ID_PREFIX_MIN && s; s = s->next) {
+	for (struct service *s = svcs->services; strlen(ref) >= NETWORK_ID_PREFIX_MIN && s;
+	     s = s->next) {
 		if (strncmp(service_id_str(&s->id, id), ref, strlen(ref)) != 0)
 			continue;
 		if (found)

@@ -149,8 +149,8 @@ The watcher listens for the kernel's notifications of deleted interfaces, addres
 containers within a second. The watcher recreates a macvlan, ipvlan or VLAN interface as soon as the parent interface returns. It also applies a network's file when that changes (see EDITED NETWORKS).
 While a file is a symlink, the watcher reads the files every five seconds. It does not check a container that merely starts or ends.
 
-After a flush of the ruleset, the watcher first repairs one container of each network, which reopens that network. Containers with ACLs or
-anti-spoofing come next, and are the first of their networks. Each container's masquerading and published ports return with its own repair,
+After a flush of the ruleset, the watcher first repairs one container of each network, which reopens that network. Bridges with ACLs or
+anti-spoofing come next, and reopen only once all their containers have those, also in *repair* _TARGET_. Each container's masquerading and published ports return with its own repair,
 so a host with hundreds of containers needs some seconds.
 
 The watcher logs a line that begins with _repaired_ for each piece of damage. If it applies a network's new settings, the line begins with

@@ -244,8 +244,9 @@ _COMMAND_, and the image that its tag names now, are not replaced without *--for
 	Replace the image in the saved command, and print the old and the new one, except with *--json*. The command's options, arguments and directory stay.
 
 	heddle first pulls _IMAGE_ if it is missing, or if its name has a tag and a registry other than _localhost_; a failed pull fails the update.
-	It pulls _OWNER/NAME_ again if the engine shows that its copy is from a registry, which Docker's containerd image store does only from API version 1.53.
-	Otherwise it keeps the image, which may be a local build, and says so. That also holds for a name such as _app:2_, unless the saved command has *--pull always* or *newer*.
+	It pulls _OWNER/NAME_ again if the engine shows that its copy is from a registry. Docker's containerd image store does so only from API version 1.53,
+	and Podman not for Docker Hub: write _docker.io/OWNER/NAME_ there.
+	Otherwise it keeps the image, which may be a local build, and says so. It also keeps a name such as _app:2_, unless the saved command has *--pull always* or *newer*.
 
 *--this-host*
 	Replace only this host's tasks. Such updates can run on all hosts at once, if they change no setting. On a host without tasks, only the

@@ -200,6 +200,8 @@ static void only_the_image_of_a_registry_is_pulled_again(void **)
 		{ "docker run shop/app", "shop/app:latest", "shop/app@sha256:1",
 		  "{\"Pull\": [{\"Repository\": \"docker.io/library/base\"}]}", false },
 		{ "podman run shop/app", "docker.io/shop/app:latest", "docker.io/shop/app@sha256:2",
+		  "{}", false },
+		{ "podman run shop/app", "a.example/shop/app:latest", "a.example/shop/app@sha256:2",
 		  "{}", true },
 		{ "podman run shop/app", "localhost/shop/app:latest", "localhost/shop/app@sha256:2",
 		  "{}", false },

@@ -59,33 +59,55 @@ bool mixed_images_describe(const json_t *service, enum cause *cause, char ret[MI
 	return differ;
 }
 
-/* An engine may put a registry before the name, and drops the tag beside a digest. */
+static void cut_tag_and_digest(char *name)
+{
+	char *last_part;
+
+	name[strcspn(name, "@")] = '\0';
+	last_part = strrchr(name, '/') ?: name;
+	last_part[strcspn(last_part, ":")] = '\0';
+}
+
+/* An engine may put a registry before the name, and may report either the tag or the digest. */
 static bool is_called(const json_t *image, const char *wanted)
 {
 	AUTO_FREE char *name = shorten_name(json_text(image, "name")), *end = shorten_name(wanted);
 	const char *digest = strchr(end, '@'), *id = json_text(image, "id");
-	const size_t len = strlen(name), end_len = strlen(end);
+	size_t len, end_len;
 
 	if (strncmp(end, "sha256:", strlen("sha256:")) == 0 ||
 	    (*id && strncmp(end, id, strlen(id)) == 0))
 		return true;
 	if (strlen(json_text(image, "name")) == REPORTED_NAME_MAX)
-		return strncmp(name, end, len) == 0;
-	if (digest)
-		return !strchr(name, '@') || strcmp(strchr(name, '@'), digest) == 0;
+		return strncmp(name, end, strlen(name)) == 0;
+	if (digest && strchr(name, '@'))
+		return strcmp(strchr(name, '@'), digest) == 0;
+	if (digest) {
+		cut_tag_and_digest(name);
+		cut_tag_and_digest(end);
+	}
+	len = strlen(name);
+	end_len = strlen(end);
 
 	return len >= end_len && strcmp(name + len - end_len, end) == 0 &&
 	       (len == end_len || name[len - end_len - 1] == '/');
 }
 
-static bool is_updated(const json_t *service, const json_t *image, const char *wanted)
+/* An older heddle does not pull OWNER/NAME again, so an image that its host ran @before proves nothing. */
+static bool is_updated(const json_t *before, const json_t *image, const char *wanted)
 {
-	return is_called(image, wanted) &&
-	       (!replica_image_has_only_owner(wanted) ||
-		service_hosts_can_confirm(service, json_text(image, "node")));
+	const json_t *former;
+	size_t i;
+
+	json_array_foreach(json_object_get(before, "images"), i, former)
+		if (json_equal(former, image) && replica_image_has_only_owner(wanted) &&
+		    !service_hosts_can_confirm(before, json_text(image, "node")))
+			return false;
+
+	return is_called(image, wanted);
 }
 
-bool mixed_images_list_others(const json_t *service, const char *wanted,
+bool mixed_images_list_others(const json_t *before, const json_t *service, const char *wanted,
 			      char ret[MIXED_IMAGES_TEXT])
 {
 	const json_t *images = json_object_get(service, "images"), *image, *other;
@@ -97,7 +119,7 @@ bool mixed_images_list_others(const json_t *service, const char *wanted,
 
 		json_array_foreach(images, k, other)
 			has_wanted_id |= has_same(image, other, "id") &&
-					 is_updated(service, other, wanted);
+					 is_updated(before, other, wanted);
 		if (!has_wanted_id)
 			text_append(ret, MIXED_IMAGES_TEXT, ", ", "%s (%s) on %s",
 				    json_text(image, "name"), json_text(image, "id"),

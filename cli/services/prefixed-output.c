@@ -46,11 +46,13 @@ static void print_line(const struct stream *s, const char *line, size_t len)
 {
 	const char *task = s->program->task, *host = s->program->host;
 	const char *space = memchr(line, ' ', len);
+	const size_t end_len = strlen(PREFIXED_OUTPUT_CONFIRMATION);
 
 	if (len > 0 && line[len - 1] == '\r')
 		len--;
-	if (s->program->must_confirm && len == strlen(PREFIXED_OUTPUT_CONFIRMATION) &&
-	    memcmp(line, PREFIXED_OUTPUT_CONFIRMATION, len) == 0) {
+	/* It may follow a login script's unfinished line. */
+	if (s->program->must_confirm && len >= end_len &&
+	    memcmp(line + len - end_len, PREFIXED_OUTPUT_CONFIRMATION, end_len) == 0) {
 		s->program->must_confirm = false;
 		return;
 	}
@@ -174,7 +176,7 @@ void prefixed_output_run(struct prefixed_program *programs, size_t n)
 			(void)kill(pids[i], SIGTERM);
 		if (pids[i] > 0)
 			(void)waitpid(pids[i], &status, 0);
-		if (status == 0 && programs[i].must_confirm)
+		if (status == 0 && n_open == 0 && programs[i].must_confirm)
 			notice_warn("ssh to %s has ended without running heddle: check the login's "
 				    "shell scripts and forced command",
 				    programs[i].host);

@@ -63,8 +63,6 @@ static const struct nft_rule input[] = {
 	{ "to the client's address again",
 	  "ip6 daddr " LOCAL6 " ct direction reply ip6 daddr set ct original ip6 saddr" },
 	{ "a reply to the relay", "ct mark & 0x21000000 == 0x21000000 ct direction reply " MARK },
-	{ "no address of this host", "ip daddr " LOCAL4 " drop" },
-	{ "no address of this host", "ip6 daddr " LOCAL6 " drop" },
 	{ 0 },
 };
 

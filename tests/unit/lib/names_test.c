@@ -318,6 +318,9 @@ static void a_wildcard_alias_answers_what_no_other_name_does(void **state)
  */
 static const char service_text[] = "heddle-names 1 heddle.internal\n" KEY(
 	"a") " hva br0 idweb 10.0.0.2 web,hello\n"
+	     "- hva br0 idclient 10.0.0.3 client\n"
+	     "- br0 - idold@b 10.0.0.5 old,hello\n"
+	     "- br0 - idold@leftover@unready 10.0.0.5 hello - draining\n"
 	     "- br0 - idone@b 10.0.0.6 one,hello\n"
 	     "- br0 - idtwo@b 10.0.0.7 two,hello\n"
 	     "- br0 - idtwo@draining 10.0.0.7 - - draining\n"
@@ -348,11 +351,14 @@ static void a_service_resolves_to_its_vip_and_tasks_to_their_addresses(void **st
 	zone_clear(&lab->nets[0]);
 	assert_int_equal(zone_parse(strdup(service_text), "blue", &lab->nets[0], NULL), 0);
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		assert_int_equal(send_query(lab, "10.0.0.2", "br0", cases[i].name, DNS_A),
+		assert_int_equal(send_query(lab, "10.0.0.3", "br0", cases[i].name, DNS_A),
 				 cases[i].records ? DNS_RESPOND : DNS_FORWARD);
 		if (cases[i].records)
 			assert_string_equal(format_records(lab), cases[i].records);
 	}
+	/* A task also gets its unhealthy sibling, but neither the draining one nor a leftover. */
+	assert_int_equal(send_query(lab, "10.0.0.2", "br0", "tasks.hello", DNS_A), DNS_RESPOND);
+	assert_string_equal(format_records(lab), "10.0.0.2 10.0.0.6 10.0.0.8");
 	assert_int_equal(send_query(lab, "10.0.0.2", "br0", "9.0.0.10.in-addr.arpa", DNS_PTR),
 			 DNS_RESPOND);
 	assert_string_equal(format_records(lab), "hello\006heddle\010internal");

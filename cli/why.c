@@ -213,6 +213,7 @@ static void diagnose_connection(struct why *w, bool connect)
 	}
 	if (w->outcome == WHY_CONNECTS && connect)
 		(void)diagnose_full_tcp_handshake(w);
+	note_blocked_task_port(w);
 	note_service(w);
 	note_name_on_several_hosts(w);
 	diagnose_host_port_over_ipv6(w);

@@ -472,6 +472,57 @@ open_connections() {
 	wire_is_clean last
 }
 
+# sends_from_its_port TEXT: the task on b sends a datagram of each family from port 5060 to the host outside
+sends_from_its_port() {
+	in_container b phone socat -u - "UDP4:$(host_ip outside):9,sourceport=5060" <<<"$1"
+	in_container b phone socat -u - "UDP6:[$(host_ip6 outside)]:9,sourceport=5060" <<<"$1"
+}
+has_left() { sends_from_its_port "$1" && captured "$1"; }
+doctor_names_phone() { [[ $(heddle b doctor) == *'datagrams that phone sent'*'UDP port 5060'*mode=host* ]]; }
+
+# publish_phone NETWORK-OPTION…
+publish_phone() {
+	gateway_answers a b
+	heddle a network create --scope swarm --ipv6 "$@" vault
+	network_everywhere vault a b
+	heddle a service create --network vault -p 5060:5060/udp sip
+	container_attach b phone --network vault --alias sip
+	wait_for eval 'on_host b nft list set inet heddle_services served6 | grep -q 5060'
+	capture_start
+}
+
+# Without a conntrack entry, a late answer is the same as such a datagram.
+@test "a task only replies from its published UDP port, until the port has mode=host" {
+	cluster_start a b
+	host_start outside
+	publish_phone -o encrypted
+	host_background outside socat -u UDP-RECV:9 /dev/null
+	wait_for_server udp 9 on_host outside
+	not doctor_names_phone
+	sends_from_its_port secret
+	in_container b phone socat -u - "UDP:$(host_ip outside):9" <<<other-port
+	wait_for captured other-port
+	wire_is_clean last
+	doctor_names_phone
+	[[ $(heddle b why phone "$(host_ip outside):9/udp") == *'datagrams that phone sent'*mode=host* ]]
+
+	# The step of NEWS.md.
+	heddle a service update --publish-rm 5060/udp --publish-add published=5060,target=5060,protocol=udp,mode=host sip
+	wait_for has_left invitation
+	not doctor_names_phone
+}
+
+@test "a task only replies from its published UDP port in a cluster with a tunnel" {
+	host_start a b outside
+	netd_run a init --tunnel
+	netd_start a
+	cluster_join b a
+	publish_phone
+	sends_from_its_port secret
+	wire_is_clean last
+	doctor_names_phone
+}
+
 @test "a routed client reaches a task's target port although the task's host sees only the replies" {
 	local task
 	cluster_start a b

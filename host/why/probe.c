@@ -354,7 +354,9 @@ static int handle_trace_event(const struct nlmsghdr *nlh, void *data)
 		if (run->current_ns == run->exit_ns && run->exit_ns != run->host_ns)
 			record_traced_headers(run, t);
 		drop.probe_path_netns_index = run->current_ns;
-		if (dropped && is_own_table)
+		/* The load balancer holds back a task's refusal, so that the client tries another. */
+		if (dropped && (is_own_table || (strcmp(drop.table, LB_TABLE) == 0 &&
+						 strstr(drop.chain, "-retry"))))
 			run->contained_reply = run->traced_reply ? run->traced_reply
 								 : PACKET_DELIVERED;
 		else if (dropped && !p->drop.found)

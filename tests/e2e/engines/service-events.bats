@@ -51,7 +51,7 @@ events() { "$TOP_DIR/tests/scenarios/service-events/run" "$@" 3>&-; }
 }
 
 # bats test_tags=slow,soak
-@test "without install --drain, a slow stop refuses connections, and a service recovers from each stop and from a crash" {
+@test "without install --drain, a slow stop refuses no connection, and a service recovers from each stop and from a crash" {
 	need_unpacked_docker
 	need_podman_units
 	events docker stop slow-stop remove crash shutdown

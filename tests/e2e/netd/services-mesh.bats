@@ -207,7 +207,7 @@ mesh_is_up() {
 	# A packet that comes between the flush and the repair ends a connection: an acknowledgement may still be due.
 	wait_for 30 is_quiet wire 8080
 	in_ns c nft flush ruleset
-	wait_for 30 has_elements c port_task4 4
+	wait_for 30 has_elements c port_task4 6 # TCP has two slots for retries
 	wait_for 30 has_elements c away4 2
 	wait_for 30 in_ns c nft list chain inet heddle_services mesh-way
 	still_echoes flushed

@@ -194,7 +194,7 @@ changes_until() {
 	plane_service
 	still_echoes changed
 	in_ns a nft flush ruleset
-	wait_for 30 has_elements a task4 3
+	wait_for 30 has_elements a task4 5 # with the two slots for retries
 	still_echoes flushed
 	[[ $(tasks_reached c3 "$VIP4" 45) == "c1 c2 c4" ]]
 	plane_kill a
@@ -233,7 +233,7 @@ compare() {
 @test "services: deleted elements, rules and addresses are restored and counted" {
 	lab_of_service
 	in_ns a nft flush map inet heddle_services task4
-	wait_for 30 has_elements a task4 2
+	wait_for 30 has_elements a task4 4
 	wait_for 30 balances_above a elements 0
 	in_ns a nft flush chain inet heddle_services vip2
 	wait_for 30 chain_has_dnat a vip2
@@ -256,7 +256,7 @@ has_address() { [[ -n $(in_ns "$1" ip addr show dev "$BRIDGE" to "$2") ]]; }
 	plane_start a
 	plane_serve a
 	plane a flush
-	[[ $(plane_elements a task4) == 2 ]]
+	[[ $(plane_elements a task4) == 4 ]]
 	has_vip a
 	plane a settle
 	plane a flush

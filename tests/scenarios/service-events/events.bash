@@ -8,7 +8,7 @@
 #
 #	before, after	the hosts of the tasks that get new connections.  c+ is a task on c that got none before
 #	plain, drain	the new connections that may fail, without and with `heddle install --drain`: none; only those that were
-#			`established` when their task died; or any.  With `some`, at least one must be refused
+#			`established` when their task died; or any
 #	kept		what the kept connections to a task do that gets no new ones any more: stay, end or hang
 #
 # All other kept connections must stay, and a UDP flow must lose nothing while its task runs.
@@ -27,7 +27,7 @@ EVENTS='
 	scale-down	a,b,c,c	a,b,c	none		none		end	`scale` down
 	update		a,b,c	a,b,c+	none		none		end	`update`; the server listens after 1 s
 	stop		a,b,c	a,b	any		none		end	`stop`; the server exits at once
-	slow-stop	a,b,c	a,b	some		none		end	`stop`; the server exits after 2 s
+	slow-stop	a,b,c	a,b	established	none		end	`stop`; the server exits after 2 s
 	remove		a,b,c	a,b	any		established	end	`rm -f`
 	crash		a,b,c	a,b,c+	any		any		end	a crash, and a restart by the engine
 	shutdown	a,b,c	a,b	any		none		end	a clean reboot: the shutdown; the server exits after 2 s

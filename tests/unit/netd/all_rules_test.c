@@ -143,7 +143,8 @@ static void make_node(struct nl *nl)
 	free(lab_run("ip link add " MESH_VXLAN " type veth peer name " MESH_ENCRYPTED_VXLAN));
 	assert_done(lb_ensure_vip_chains(nl, &lab_err));
 	assert_done(lb_ensure_routing_mesh_chains(nl, false, &lab_err));
-	assert_done(lb_set_segments_chain(nl, true, &lab_err));
+	assert_done(lb_set_optional_chains(nl, LB_CHAINS_MSS, true, &lab_err));
+	assert_done(lb_set_optional_chains(nl, LB_CHAINS_REFUSALS, true, &lab_err));
 	assert_done(lb_ensure_egress_chains(nl, &lab_err));
 	nft_begin_batch(&b, nl, 0);
 	for (size_t i = 0; i < ARRAY_SIZE(choices); i++)

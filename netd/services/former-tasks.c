@@ -7,8 +7,9 @@
  * its alias, or may be between the DEL and the ADD of `podman network reload`.
  *
  * It is gone when its endpoint's row has lacked the address for GRACE_CHECKS checks in a row.  Only
- * the row's owner or `heddle node forget` removes a row, so a dead node's tasks are never gone.  If
- * a task of the service takes the address over, that task resets the old connections.
+ * the row's owner or `heddle node forget` removes a row, so a dead node's tasks are never gone; the
+ * load balancer watches those.  If a task of the service takes the address over, that task resets
+ * the old connections.
  *
  * Nothing is stored.  After a restart, the load balancer reports the addresses to which conntrack
  * still has connections.

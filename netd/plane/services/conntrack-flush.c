@@ -6,7 +6,7 @@
  * retransmits its SYN, would keep reaching a removed task, or this host itself if the flow predates
  * the service. Such entries are deleted, so that the next packet goes to a live task. Established
  * TCP connections are kept, as their task may be on a host that is only briefly unreachable, until
- * the caller reports that it is gone (open-connections.c).
+ * the task or its host is known to be gone (open-connections.c).
  *
  * A host may have a million entries, so each loop iteration reads one datagram of the dump.
  * With fewer, the kernel leaves out those that cannot be stale.
@@ -331,7 +331,8 @@ void lb_collect_backend_addresses(struct kernel_service *desired, const struct l
 			if (ip_is_set(&t->ips[v6]))
 				desired->tasks[n++] = (struct backend_retention){
 					t->ips[v6],
-					gets_new_connections ? LB_KEEPS_ALL : t->kept_flows
+					gets_new_connections ? LB_KEEPS_ALL : t->kept_flows,
+					t->dead_netd
 				};
 	}
 	/* If two tasks have the same address, the one that keeps more connections wins. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * open-connections - select the established TCP connections to addresses that a service does not list
+ * open-connections - select the established TCP connections to a service's tasks that are gone
  *
  * conntrack-flush.c deletes the selected entries.  The client's next segment then counts as a new
  * connection: it reaches another task, which has no such socket, or the chain `refuse`.  Both answer
@@ -92,13 +92,18 @@ const struct backend_retention *lb_find_backend(const struct kernel_service *s,
 	return bsearch(ip, s->tasks, s->n_tasks, sizeof(*s->tasks), compare_address_with_backend);
 }
 
-/* Whether @ip could be a task of the service, but is none.  Other programs use DNAT too. */
-static bool is_unlisted_address(const struct kernel_service *s, const struct ip_addr *ip)
+/* Whether the check with @key applies to the service's connections to @ip.  Other programs use DNAT too. */
+static bool is_task_gone(const struct kernel_service *s, const struct connection_key *key,
+			 const struct ip_addr *ip)
 {
-	return ip_net_contains(&s->subnets[ip->family == AF_INET6], ip) && !lb_find_backend(s, ip);
+	const struct backend_retention *task = lb_find_backend(s, ip);
+
+	if (task)
+		return ip_is_set(&key->task) && task->dead_netd.port;
+	return ip_net_contains(&s->subnets[ip->family == AF_INET6], ip);
 }
 
-/* Find the service for which the running dump has a check with @key, and that does not list @task. */
+/* Find the service for which the running dump has a check with @key, and whose @task is gone. */
 static const struct kernel_service *find_service_without_task(const struct load_balancer *lb,
 							      const struct connection_key *key,
 							      const struct ip_addr *task)
@@ -112,7 +117,7 @@ static const struct kernel_service *find_service_without_task(const struct load_
 
 		if (s && ip_equal(&check->key.vip, &key->vip) &&
 		    check->key.published_port == key->published_port &&
-		    ip_equal(&check->key.task, &key->task) && is_unlisted_address(s, task))
+		    ip_equal(&check->key.task, &key->task) && is_task_gone(s, key, task))
 			return s;
 	}
 

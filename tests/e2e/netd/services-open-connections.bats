@@ -2,12 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck disable=SC2154 # bats and tests/lib set variables
 #
-# Open connections to a service: they are reset once their task is gone, and at no other time.
+# Open connections to a service: they are reset once their task is gone or its host is off, and at no other time.
 #
 # Each case has a service of its own, and the cases of a test share their cluster and their grace period.  Host a has the clients, and
 # host c only forwards the published ports.  A connection has survived if it still works after that of a later removal was reset.
 #
-# covers: netd/services/former-tasks.c netd/plane/services/open-connections.c
+# covers: netd/services/former-tasks.c netd/plane/services/{open-connections,dead-nodes}.c
 
 load ../../lib/cluster
 load service-clients
@@ -234,4 +234,57 @@ is_reloaded_in_time() {
 	joined
 	are_reset goes
 	still_work stays
+}
+
+# ask_in_vain NAME: one request on each of these connections, which gets no answer; the kernel keeps resending it
+ask_in_vain() {
+	local path
+	for path in "${PATHS[@]}"; do crowd again "$1-$path" >/dev/null 3>&- & done
+}
+
+# outlasts_host_e SERVICE…: their connections work after those to host e, which dies last, have been reset.  Those of the first are in use meanwhile.
+outlasts_host_e() {
+	local busy=$1 service
+	host_off e
+	ask_in_vain off
+	while is_tracked off; do
+		still_work "$busy"
+		((SECONDS < deadline)) || fail "the connections to the host that is off stay"
+		sleep 1
+	done
+	for service; do is_tracked "$service"; done
+	still_work "$@"
+}
+
+@test "the connections to a host that is off are reset, but not those behind a blocked port of netd" {
+	local host deadline
+	start b d e
+	connected b busy
+	connected d idle
+	connected e off
+	for host in b d; do
+		on_host $host nft 'table inet wall { chain in { type filter hook input priority 0; th dport 4794 drop; th sport 4794 drop; }; }'
+	done
+	for host in a c; do wait_for nodes_are $host "a alive b dead c alive d dead e alive"; done
+	deadline=$((SECONDS + 180))
+	outlasts_host_e busy idle
+}
+
+# bats test_tags=slow
+@test "the connections to a host that is off are reset in a tunnel too, but not those to a stopped netd's tasks" {
+	local host deadline
+	host_start a b c d e outside
+	netd_run a init --tunnel
+	netd_start a
+	for host in b c d e; do cluster_join $host a; done
+	services_network a b c d e
+	container a client
+	connected b busy
+	connected d idle
+	connected e off
+	netd_stop b
+	netd_stop d
+	for host in a c; do wait_for nodes_are $host "a alive b dead c alive d dead e alive"; done
+	deadline=$((SECONDS + 180))
+	outlasts_host_e busy idle
 }

@@ -9,7 +9,8 @@
 #	before, after	the hosts of the tasks that get new connections.  c+ is a task on c that got none before
 #	plain, drain	the new connections that may fail, without and with `heddle install --drain`: none; only those that were
 #			`established` when their task died; or any
-#	kept		what the kept connections to a task do that gets no new ones any more: stay, end or hang
+#	kept		what the kept connections to a task do that gets no new ones any more: stay, end, or hang until netd
+#			resets them, which is not awaited
 #
 # All other kept connections must stay, and a UDP flow must lose nothing while its task runs.
 

@@ -145,6 +145,7 @@ static void make_node(struct nl *nl)
 	assert_done(lb_ensure_routing_mesh_chains(nl, false, &lab_err));
 	assert_done(lb_set_optional_chains(nl, LB_CHAINS_MSS, true, &lab_err));
 	assert_done(lb_set_optional_chains(nl, LB_CHAINS_REFUSALS, true, &lab_err));
+	assert_done(lb_set_optional_chains(nl, LB_CHAINS_LOST, true, &lab_err));
 	assert_done(lb_ensure_egress_chains(nl, &lab_err));
 	nft_begin_batch(&b, nl, 0);
 	for (size_t i = 0; i < ARRAY_SIZE(choices); i++)

@@ -32,5 +32,7 @@ void doctor_warn_of_forgotten_nodes(const json_t *nodes);
 
 /* Asks only the engines that already run.  Return: [NAME, …] of the tasks' services, owned by the caller. */
 json_t *doctor_report_restarting_tasks(struct doctor *d);
+/* @services: as netd lists them */
+void doctor_report_blocked_task_ports(struct doctor *d, const json_t *services);
 
 #endif

@@ -31,7 +31,7 @@ Options marked with + may be repeated. Boolean options accept a value, as in *--
 	With *--ipv6*, heddle also picks the first free /64 of a unique local /48 that it
 	derives from the machine ID; without one, each network gets a random /48. To use other pools, list them in _/etc/heddle/pools_.
 	Without that file, heddle uses dockerd's _default-address-pools_ or Podman's _default_subnet_pools_, if one is set. A network that Podman creates
-	prefers the latter.
+	uses only the latter.
 
 	A *macvlan* network without a subnet gets its addresses from the LAN's DHCP server (*heddle-dhcp*(8)).
 

@@ -106,6 +106,10 @@ first_subnet() { heddle a network inspect --format '{{(index .IPAM.Config 0).Sub
 	network_new a ours
 	[[ $(first_subnet ours) == 172.30.*.0/24 ]]
 	docker a run --rm --network ours --network theirs bb true
+	# As at a boot, before dockerd has made its bridges.
+	on_host a ip link del "br-$(docker a network inspect -f '{{.Id}}' theirs | cut -c -12)"
+	heddle a network create early
+	[[ $(heddle a network inspect -f '{{(index .IPAM.Config 0).Subnet}}' early) != "$(first_subnet theirs)" ]]
 	# The step of NEWS.md
 	heddle a network create --subnet 10.48.0.0/20 fixed
 }

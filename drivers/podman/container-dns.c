@@ -109,9 +109,12 @@ static bool can_reach_network(const struct network *from, const struct network *
 	       (is_server_open || (network_is_bridge(from) && client.isolation == FIREWALL_OPEN));
 }
 
-/* Return: the PLACE of CONTAINER_DNS_ARG with its slash; "" if a container on @net cannot reach @server. */
+/*
+ * @joined: has a key for each of the container's networks
+ * Return: the PLACE of CONTAINER_DNS_ARG with its slash; "" if a container on @net cannot reach @server.
+ */
 static const char *find_place(struct nl *nl, const struct store *store, const struct network *net,
-			      const struct ip_addr *server)
+			      const json_t *joined, const struct ip_addr *server)
 {
 	const struct network *podmans =
 		find_own_bridge(store->netavark_networks, store->n_netavark_networks, server);
@@ -133,6 +136,9 @@ static const char *find_place(struct nl *nl, const struct store *store, const st
 		return flow.is_peer_on_container_net ? "peer/" : "lan/";
 	if (other && ip_equal(server, &network_find_subnet(other, server)->gateway))
 		return "host/";
+	if (other && json_object_get(joined, other->name) &&
+	    conflist_get_firewall(other->conflist).isolation != FIREWALL_ISOLATED)
+		return "peer/";
 	if (other)
 		return can_reach_network(net, other, podmans) ? "lan/" : "";
 	/* Podman's default network has no file, and is open. */
@@ -162,7 +168,10 @@ char *container_dns_format_arg(const struct host_conf *host_conf, const char *id
 		     store_load(host_conf, NULL, &store, NULL) == 0;
 	for (i = 0; i < servers.count; i++)
 		text_append(text, sizeof(text), ",", "%s%s",
-			    can_locate ? find_place(nl, &store, net, &servers.list[i]) : "",
+			    can_locate ? find_place(nl, &store, net,
+						    json_object_get(config, "newNetworks"),
+						    &servers.list[i])
+				       : "",
 			    ip_str(&servers.list[i], ip));
 	free(containers_conf_get_dns_servers(&defaults));
 	for (i = 0; i < defaults.count; i++)

@@ -191,6 +191,8 @@ resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.
 	resolves_neighbour stranger plain
 	podman_container neighbour apart --dns 10.83.0.53
 	answers neighbour 83
+	podman_container both office --network apart --dns 10.83.0.53
+	answers both 83
 	says 'container stranger resolves no outside names' doctor
 	[[ $output != *'container neighbour'* ]]
 	wait_for says 'does not let it reach its --dns 10.83.0.53' why stranger wiki.example.org:80

@@ -63,6 +63,7 @@ to the container, whatever the option *relay* says. They pass the host's input r
 *heddle-portmap*(8) describes. If heddle-ports is not running, they are refused until heddle-users has started it again. A user cannot take over a port that the host already forwards,
 whether to one of root's containers or by any other NAT rule. The proxy still serves connections to 127.0.0.1, broadcasts, ports on an internal
 network, clients that arrive just as the container starts, and all clients while the service is stopped.
+Connections through heddle-ports can end ten seconds after that stop.
 
 Under an ingress allow-list, these clients are refused by TCP and UDP, *even if they are listed*:
 

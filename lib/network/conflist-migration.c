@@ -99,7 +99,10 @@ json_t *conflist_migrate(const json_t *doc, const struct network *net)
 	if (o.block_routed_except && !conflist_get_firewall(copy).opens_unpublished_ports)
 		close_floating_addresses(entry, net, o.block_routed_except);
 	if (lacks_key_unpublished(entry))
-		json_object_set_new(entry, "unpublished", json_string("closed"));
+		json_object_set_new(entry, "unpublished",
+				    json_string(conflist_get_firewall(copy).closes_unpublished_ports
+							? "closed"
+							: "open"));
 
 	return json_equal(copy, doc) ? nullptr : MOVE_PTR(copy);
 }

@@ -670,6 +670,11 @@ static void put_relayed_in_chain(struct writer *w)
 	struct owner network;
 
 	owner_init_network(&network, l->network);
+	/* IPv6 admits such a source from outside, and `second_in` would take it for the host. */
+	if (!l->audit)
+		RULE(w, "with this host's address",
+		     "meta priority %u iifname != lo fib saddr type local drop",
+		     network.link_group);
 	RULE(w, "a client of heddle-ports", "meta priority %u goto %s", network.link_group,
 	     w->rules->chains[l->audit ? ALLOW_CHAIN_IN : ALLOW_CHAIN_SECOND_IN]);
 }

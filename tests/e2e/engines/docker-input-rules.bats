@@ -67,6 +67,12 @@ answers() { (($(count_answers "${@:2}") == $1)); }
 	[[ $(connect b "$A" 8080) == "$B to "* && $(connect b "$A" 8081) == "$B to "* ]]
 	answers 0 b 8080 "$A6"
 	answers 0 b 8081 "$A6"
+	# Nor does a client pass that has the host's own address.
+	received() { docker a exec app busybox grep Udp6InDatagrams /proc/net/snmp6; }
+	before=$(received)
+	on_host b socat -u - "UDP6-SENDTO:[$A6]:8080,bind=[$A6],ip-freebind" <<<forged
+	answers 2 b 8080 "$A"
+	[[ $(received) == "$before" ]]
 	docker a rm --force app db
 	wait_for has_no_elements a
 }

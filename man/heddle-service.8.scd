@@ -83,7 +83,7 @@ status is 1, but the service exists.
 	Like _tasks.NAME_, it omits those that have never passed their health check, except for the service's own tasks, which see each other whatever their health.
 
 *--affinity*
-	Send all connections from one client to the same task, as long as the set of tasks does not change.
+	Send all connections from one client to the same task, as long as the set of tasks does not change and that task refuses none.
 
 *-l*, *--label* _KEY=VALUE_
 	Set a label. Repeatable.

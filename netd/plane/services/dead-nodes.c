@@ -7,7 +7,7 @@
  *
  *  - For LB_SILENCE_S, the node's kernel has neither accepted nor refused a connection to netd's port.
  *  - In that time, none of its tasks has sent a packet to a client of this host.
- *  - A client waits for one.  An idle connection proves nothing, and loses nothing by staying.
+ *  - A client waits for one of that task.  An idle connection proves nothing, and loses nothing by staying.
  *
  * Rules record the last two while any task is on a dead node (ruleset.c).
  */
@@ -50,6 +50,15 @@ static bool renew_probe(struct dead_node *n)
 	return is_silent;
 }
 
+static bool is_asked(struct load_balancer *lb, const struct ip_addr *task)
+{
+	const int v6 = task->family == AF_INET6;
+	const struct nft_value key = LB_KEY(MAP_LOST + v6, task);
+	struct nft_elem elem;
+
+	return nft_get_elem(lb->nft, lb_sets_asked[v6], &key, &elem, nullptr) > 0;
+}
+
 /* Add what the kernel has recorded about @task to its node, which may be new. */
 static void record_task(struct load_balancer *lb, const struct backend_retention *task)
 {
@@ -66,8 +75,7 @@ static void record_task(struct load_balancer *lb, const struct backend_retention
 		lb->dead_nodes = n;
 	}
 	n->has_tasks = true;
-	n->was_asked = n->was_asked ||
-		       nft_get_elem(lb->nft, lb_sets_asked[v6], &key, &elem, nullptr) > 0;
+	n->was_asked = n->was_asked || is_asked(lb, &task->ip);
 	n->was_heard = n->was_heard ||
 		       nft_get_elem(lb->nft, lb_sets_heard[v6], &key, &elem, nullptr) != 0;
 }
@@ -83,7 +91,8 @@ static void reset_connections(struct load_balancer *lb, const struct dead_node *
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
 		for (size_t i = 0; i < s->n_tasks; i++)
-			if (node_addr_equal(&s->tasks[i].dead_netd, &node->netd))
+			if (node_addr_equal(&s->tasks[i].dead_netd, &node->netd) &&
+			    is_asked(lb, &s->tasks[i].ip))
 				lb_queue_connection_checks(lb, s, &s->tasks[i].ip);
 	}
 	lb->needs_kernel_commit = true;
@@ -97,7 +106,7 @@ static void check_node(struct load_balancer *lb, struct dead_node *n)
 	/* At a single check, the answer may be on its way. */
 	if (n->n_silent_checks < LB_SILENCE_S / CHECK_S || n->n_unanswered_checks < 2)
 		return;
-	n->n_silent_checks = 0;
+	n->n_unanswered_checks = 0;
 	reset_connections(lb, n);
 }
 

@@ -46,12 +46,11 @@ start_tasks() {
 }
 
 vip_paths() {
-	local family
-	for family in 4 6; do printf 'a %s %s %s\n' client "$(vip a shop $family)" "$1" - "$(vip a shop $family)" "$1"; done
+	printf 'a %s %s %s\n' client "$(vip a shop "${2:-4}")" "$1" - "$(vip a shop "${2:-4}")" "$1"
 }
 
 port_paths() {
-	printf '%s - %s %s\n' outside "$(host_ip a)" "$1" outside "$(host_ip6 a)" "$1" a 127.0.0.1 "$1"
+	printf '%s - %s %s\n' outside "$(host_ip a)" "$1" a 127.0.0.1 "$1"
 }
 
 names_refusing_task() { [[ $(heddle a why "$@") == *'is refused on node b'*'The probe went to far on node b'* ]]; }
@@ -66,7 +65,10 @@ names_refusing_task() { [[ $(heddle a why "$@") == *'is refused on node b'*'The 
 	on_host a sysctl -qew net.bridge.bridge-nf-call-iptables=0 net.bridge.bridge-nf-call-ip6tables=0
 	all_get b/open 5 < <(vip_paths 80)
 
-	# The refusal of the only task is not held back.
+	# IPv6 is refused at once beside IPv4, to which clients fall back; and so is the only task.
+	in_container a client nstat -n
+	[[ $(asked a client "$(vip a shop 6)" 81) == refused ]]
+	[[ $(in_container a client nstat -sz TcpRetransSegs) =~ TcpRetransSegs\ +0\  ]]
 	heddle a detach near
 	heddle b detach far
 	wait_for has_selector a vip4 vip1
@@ -87,4 +89,16 @@ names_refusing_task() { [[ $(heddle a why "$@") == *'is refused on node b'*'The 
 	all_get b/open 5 < <(port_paths 8080; vip_paths 80)
 	all_get refused 1 < <(port_paths 8081)
 	wait_for names_refusing_task :8080
+}
+
+@test "on a network without IPv4, connections by IPv6 do" {
+	cluster_start a b
+	host_start outside
+	heddle a network create --driver overlay --ipv6 --ipv4=false web
+	network_everywhere web a b
+	heddle a service create --network web -p 8080:80 shop
+	start_tasks
+	wait_for has_selector a port6 port3
+	wait_for answered_by b/open outside - "$(host_ip6 a)" 8080
+	all_get b/open 5 < <(vip_paths 80 6; echo outside - "$(host_ip6 a)" 8080)
 }

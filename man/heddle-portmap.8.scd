@@ -195,7 +195,7 @@ When the relay serves a client on the host itself, the container sees the host's
 
 At a mapping with *inputRules* and at a user's port, the container sees the client's own address, but not its port. All other relayed clients appear to
 come from *192.0.0.8*, the IPv4 dummy address of RFC 7600, or from 100:0:0:1::8. So do link-local clients, clients on one of the
-container's own subnets, IPv6 clients that are relayed to IPv4, and all clients if heddle-ports runs in a user namespace. The container replies through its default route on the network
+container's own subnets or on a bridge of Docker's, IPv6 clients that are relayed to IPv4, and all clients if heddle-ports runs in a user namespace. The container replies through its default route on the network
 that publishes the port.
 
 The host's firewall must accept the published port in INPUT, as it would for a local process. Outside clients are not relayed:

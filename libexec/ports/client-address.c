@@ -14,6 +14,7 @@
 #include <net/if.h>
 #include <linux/netfilter_ipv4.h>
 #include <linux/rtnetlink.h>
+#include <string.h>
 #include <syslog.h>
 
 #include "lib/base/cleanup.h"
@@ -24,6 +25,7 @@
 #include "lib/firewall/nft/table-names.h"
 #include "lib/firewall/ports/port-relay-policy.h"
 #include "lib/firewall/ruleset/ifname-ruleset.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -198,6 +200,25 @@ static int stop_at_subnet_of_client(const struct addr *addr, void *client)
 	return ip_net_contains(&addr->net, client) ? -EEXIST : 0;
 }
 
+/* Docker's raw rules drop what comes for one of its containers by another interface, as the replies would. */
+static bool is_on_docker_bridge(const struct rules *rules, struct nl *route_nl,
+				const struct ip_addr *client)
+{
+	const struct nft_set *set = client->family == AF_INET ? &ruleset_docker_bridges4
+							      : &ruleset_docker_bridges6;
+	const int index = route_find_connected_link(route_nl, client, nullptr);
+	struct nft_value name;
+	struct link link;
+
+	if (index <= 0 || link_get_by_index(route_nl, index, &link, nullptr) < 0 ||
+	    strcmp(link.kind, "bridge") != 0)
+		return false;
+	name = nft_build_key(set, link.name);
+
+	return engine_bridge_has_name(BRIDGE_OF_DOCKER, link.name) ||
+	       nft_get_elem(rules->nft, set, &name, &(struct nft_elem){ 0 }, nullptr) > 0;
+}
+
 bool client_address_can_be_shown(const struct rules *rules, struct nl *route_nl,
 				 const struct ip_addr *client, const struct relay_target *target)
 {
@@ -207,6 +228,7 @@ bool client_address_can_be_shown(const struct rules *rules, struct nl *route_nl,
 	return target->obeys_input_rules && client->family == target->ip.family &&
 	       rules->shows_clients[client->family == AF_INET6] && !ip_is_unspecified(client) &&
 	       !ip_is_link_local(client) && !ip_is_loopback(client) &&
+	       !is_on_docker_bridge(rules, route_nl, client) &&
 	       link_find(route_nl, target->host_ifname, &veth, nullptr) > 0 &&
 	       addr_each_in_netns(route_nl, veth.peer_netns_id, stop_at_subnet_of_client, &copy,
 				  nullptr) == 0;

@@ -43,6 +43,8 @@ SETTING(TCP_IGNORE_INVALID_RST, "net/netfilter/nf_conntrack_tcp_ignore_invalid_r
 
 RULE("ip address: 169.254.53.53 and fd53:6865:6464:6c65::53 on lo", WITH_USE,
      "heddle-names answers containers' DNS queries at these addresses.")
+RULE("ip route: local 169.254.53.56 and fd53:6865:6464:6c65::56", WITH_USE,
+     "They lead containers' replies to heddle-ports, where it connects from its clients' addresses.")
 RULE("ip route: unreachable routes for encrypted networks, and for the addresses inside the cluster's WireGuard tunnel", WITH_USE,
      "Packets of encrypted networks and of the tunnel must not leave by the default route.")
 RULE("ip rule: to SUBNET lookup main suppress_prefixlength N proto 104", WITH_NETWORK,

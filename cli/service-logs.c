@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/commands.h"
+#include "cli/services/docker-logs.h"
 #include "cli/services/prefixed-output.h"
 #include "cli/services/replica-engine.h"
 #include "cli/services/service-hosts.h"
@@ -142,6 +143,13 @@ static int add_other_hosts(const struct host_conf *host_conf, const json_t *serv
 	return is_for_all_hosts ? COMMAND_FAILED : COMMAND_OK;
 }
 
+/* Whether @command is Docker's client without an option such as --context. */
+static bool is_for_local_dockerd(const json_t *command)
+{
+	return strcmp(basename(replica_name_at(command, 0)), "docker") == 0 &&
+	       strcmp(replica_name_at(command, 1), "logs") == 0;
+}
+
 /* @self: this host's name; NULL if another host adds it.  Return: whether all have succeeded. */
 static bool run_readers(const struct log_readers *readers, const json_t *service, const char *self)
 {
@@ -149,12 +157,16 @@ static bool run_readers(const struct log_readers *readers, const json_t *service
 		xcalloc(json_object_size(readers->command_by_task) +
 				json_object_size(readers->command_by_host) + 1,
 			sizeof(*programs));
+	AUTO_FREE char *query = docker_logs_format_query(readers->options);
 	const json_t *command;
 	const char *name;
 	size_t n = 0;
 
 	json_object_foreach(readers->command_by_task, name, command)
-		programs[n++] = (struct prefixed_program){ command, .task = name, .host = self };
+		programs[n++] = (struct prefixed_program){
+			command, .task = name, .host = self,
+			.docker_query = is_for_local_dockerd(command) ? query : nullptr
+		};
 	json_object_foreach(readers->command_by_host, name, command)
 		programs[n++] = (struct prefixed_program){
 			command, .host = name,

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "cli/services/deferred-interrupt.h"
+#include "cli/services/docker-logs.h"
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
@@ -94,22 +95,29 @@ static bool read_lines(struct stream *s, int fd)
 	return n > 0;
 }
 
-[[noreturn]] static void exec_program(const json_t *command, int out, int err)
+[[noreturn]] static void exec_program(const struct prefixed_program *program, int out, int err)
 {
+	const json_t *command = program->command;
 	char **argv = xcalloc(json_array_size(command) + 1, sizeof(*argv));
+	int r = -ENOENT;
 
 	for (size_t i = 0; i < json_array_size(command); i++)
 		argv[i] = xstrdup(json_string_value(json_array_get(command, i)));
 	(void)prctl(PR_SET_PDEATHSIG, SIGTERM);
 	if (dup2(out, STDOUT_FILENO) >= 0 && dup2(err, STDERR_FILENO) >= 0 &&
-	    freopen("/dev/null", "r", stdin))
+	    freopen("/dev/null", "r", stdin)) {
+		if (program->docker_query)
+			r = docker_logs_print(program->task, program->docker_query);
+		if (r != -ENOENT)
+			_exit(fflush(nullptr) != 0 || r < 0);
 		execvp(argv[0], argv);
+	}
 	dprintf(STDERR_FILENO, "cannot run %s: %s\n", argv[0], strerror(errno));
 	_exit(EXIT_FAILURE);
 }
 
 /* @ret: gets the program's output and error.  Return: its PID, or -1. */
-static pid_t start_program(const json_t *command, struct pollfd ret[2])
+static pid_t start_program(const struct prefixed_program *program, struct pollfd ret[2])
 {
 	int out[2] = { -1, -1 }, err[2] = { -1, -1 };
 	pid_t pid = -1;
@@ -117,7 +125,7 @@ static pid_t start_program(const json_t *command, struct pollfd ret[2])
 	if (pipe2(out, O_CLOEXEC) == 0 && pipe2(err, O_CLOEXEC) == 0)
 		pid = fork();
 	if (pid == 0)
-		exec_program(command, out[1], err[1]);
+		exec_program(program, out[1], err[1]);
 	if (pid < 0)
 		notice_warn("cannot start a process: %s", strerror(errno));
 	cleanup_fd(&out[1]);
@@ -150,7 +158,7 @@ void prefixed_output_run(struct prefixed_program *programs, size_t n)
 	raise_file_limit();
 	fflush(NULL);
 	for (size_t i = 0; i < n; i++)
-		pids[i] = start_program(programs[i].command, &fds[2 * i]);
+		pids[i] = start_program(&programs[i], &fds[2 * i]);
 	for (size_t i = 0; i < 2 * n; i++) {
 		streams[i].program = &programs[i / 2];
 		streams[i].to = i % 2 ? stderr : stdout;

@@ -21,6 +21,7 @@ struct prefixed_program {
 	const json_t *command; /* an array of strings */
 	const char *task;      /* whose log it prints; NULL: it runs heddle on another host */
 	const char *host;      /* NULL: another host's heddle reads the output, and adds the name */
+	const char *docker_query; /* for docker_logs_print(), which precedes @command; or NULL */
 	bool must_confirm; /* it fails without PREFIXED_OUTPUT_CONFIRMATION, which clears this */
 	bool has_failed;   /* the result */
 };

@@ -4,7 +4,7 @@
 # Commands for a service with tasks on several hosts: --all-hosts, --this-host, `service logs` and `service create --update`.
 # A script stands in for ssh.
 #
-# covers: cli/service-*.c cli/services/{service-hosts,prefixed-output}.*
+# covers: cli/service-*.c cli/services/{service-hosts,prefixed-output,docker-logs}.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # scripts of other shells; bats runs each test in a subshell
 load ../../lib/cluster
@@ -81,6 +81,11 @@ start_on() {
 	[[ $status == 0 && $out == $'shop.2@a | version\t2\\e[2J' && $errout == *'tasks on b are left out'*'shop.2@a | ready' ]] || fail "$out $errout"
 	capture service a logs --all-hosts --tail 5 --since 1h shop
 	[[ $status == 0 && $(sort <<<"$out" | cut -f 1 | xargs) == 'shop.2@a | version shop.2@b | version' ]] || fail "$out $errout"
+	[[ -z $(service a logs --since 2999-01-01 shop 2>&1 | grep ' | ') ]]
+	docker a run -dt --name terminal --network web --network-alias shop --stop-signal KILL app:2 sh -c 'echo typed; exec sleep 300'
+	has_line() { [[ $(service a logs shop 2>/dev/null) == *'terminal@a | typed'* ]]; }
+	wait_for has_line
+	docker a rm -f terminal
 	# The reader's end also ends the programs that follow.
 	[[ $(service a logs --all-hosts -ft shop 2>&1 | head -n 4 | grep -c ' | 20.*Z ') == 4 ]]
 	fails_with 'use only letters, digits' service a logs --all-hosts --since "'; touch /run/made; '" shop

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* docker-logs - see docker-logs.h */
+#include "cli/services/docker-logs.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/base/memory.h"
+#include "lib/base/text.h"
+#include "cli/print/time-parse.h"
+#include "lib/docker/dockerd-client.h"
+
+/* Precedes each piece of a log, unless the container has a terminal. */
+struct frame_header {
+	uint8_t fd, unused[3];
+	uint32_t size; /* big-endian */
+};
+
+char *docker_logs_format_query(const json_t *options)
+{
+	char query[256] = "stdout=1&stderr=1";
+	struct timespec now, since;
+
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+	for (size_t i = 0; i < json_array_size(options); i++) {
+		const char *option = json_string_value(json_array_get(options, i)) + strlen("--");
+
+		if (strncmp(option, "since=", strlen("since=")) != 0)
+			text_append(query, sizeof(query), "&", "%s%s", option,
+				    strchr(option, '=') ? "" : "=1");
+		else if (timestamp_parse(option + strlen("since="), &now, &since) == 0)
+			text_append(query, sizeof(query), "&", "since=%lld.%09ld",
+				    (long long)since.tv_sec, since.tv_nsec);
+		else
+			return nullptr;
+	}
+
+	return xstrdup(query);
+}
+
+/* Copy @size bytes, or up to the end.  Return: how many are missing. */
+static size_t copy_bytes(FILE *from, FILE *to, size_t size)
+{
+	for (int c; size > 0 && (c = getc_unlocked(from)) != EOF; size--)
+		(void)putc_unlocked(c, to);
+
+	return size;
+}
+
+int docker_logs_print(const char *name, const char *query)
+{
+	AUTO_FREE char *path = xasprintf("/containers/%s/json", name);
+	AUTO_FREE char *log_path = xasprintf("/containers/%s/logs?%s", name, query);
+	AUTO_JSON json_t *container = dockerd_get_json(DOCKERD_SOCKET, path);
+	AUTO(dockerd_closep)
+	FILE *log = container ? dockerd_open(DOCKERD_SOCKET, log_path, 0) : nullptr;
+	struct frame_header frame;
+
+	if (!log)
+		return -ENOENT;
+	(void)setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);
+	(void)setvbuf(stderr, nullptr, _IOLBF, BUFSIZ);
+	if (json_is_true(json_object_get(json_object_get(container, "Config"), "Tty")))
+		(void)copy_bytes(log, stdout, SIZE_MAX);
+	while (fread(&frame, sizeof(frame), 1, log) == 1)
+		if (copy_bytes(log, frame.fd == STDOUT_FILENO ? stdout : stderr,
+			       be32toh(frame.size)) > 0 ||
+		    frame.fd > STDERR_FILENO)
+			return -EIO;
+
+	return 0;
+}

@@ -54,7 +54,9 @@ status is 1, but the service exists.
 
 *--network* _NETWORK_
 	The overlay network of the service and its tasks, by name or ID. Required. It must not have *--disable-dns*.
-	With _COMMAND_ or _IMAGE_, repeat the option to connect the tasks to further networks.
+	With _COMMAND_ or _IMAGE_, repeat the option to connect the tasks to further networks. On a further overlay, the service's name resolves to
+	the tasks that may serve, unless a service or container on any of the client's networks has that name. There is no VIP, so a proxy
+	must resolve the name again. Podman gives a task the name as an ordinary alias on all its networks, which follows draining but not health.
 
 *--update*
 	If the service exists, make its ports, health check, labels, *--affinity* and *--prefer-local* equal to this command line. Ports that

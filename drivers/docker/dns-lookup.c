@@ -502,7 +502,7 @@ static struct dns_zone_view get_zone_view(struct lookup *l)
  * network.  Whether other types are forwarded depends on all networks.
  */
 static enum dns_action respond_from_zone(struct lookup *l, const struct dns_zone *net,
-					 const struct request *rq)
+					 const struct request *rq, bool with_derived)
 {
 	struct dns_zone_view view = get_zone_view(l);
 	struct dns_client client = { .by_tcp = rq->by_tcp };
@@ -515,6 +515,7 @@ static enum dns_action respond_from_zone(struct lookup *l, const struct dns_zone
 		view.zones = net;
 		view.n_zones = 1;
 		view.wildcard_mode = DNS_WILDCARDS_OFF;
+		view.omits_derived_names = !with_derived;
 	}
 
 	kind = dns_respond_and_route(&view, &client, rq->packet, rq->len, rq->response,
@@ -540,7 +541,7 @@ static enum lookup_result search_dns_zones(struct lookup *l, const struct ranked
 	struct dns_response resp;
 
 	for (size_t i = 0; i < l->n_zones; i++) {
-		const enum dns_action kind = respond_from_zone(l, zones[i].zone, rq);
+		const enum dns_action kind = respond_from_zone(l, zones[i].zone, rq, false);
 
 		if (kind == DNS_FORWARD_WITH_FALLBACK && !with_fallback)
 			with_fallback = zones[i].zone;
@@ -552,7 +553,15 @@ static enum lookup_result search_dns_zones(struct lookup *l, const struct ranked
 		is_ours |= kind == DNS_RESPOND &&
 			   dns_name_is_below(rq->query.name, zones[i].zone->domain);
 	}
-	if (with_fallback && respond_from_zone(l, with_fallback, rq) == DNS_FORWARD_WITH_FALLBACK)
+	/* A derived name ranks behind all networks, also Docker's own. */
+	for (size_t i = 0; is_address_query(&rq->query) && i < l->n_zones; i++)
+		if (respond_from_zone(l, zones[i].zone, rq, true) == DNS_RESPOND &&
+		    dns_rcode(rq->response) == DNS_OK) {
+			*ret_position = SIZE_MAX - 1;
+			return LOOKUP_FOUND;
+		}
+	if (with_fallback &&
+	    respond_from_zone(l, with_fallback, rq, false) == DNS_FORWARD_WITH_FALLBACK)
 		return LOOKUP_FALLBACK;
 	if (!is_ours)
 		return LOOKUP_UNKNOWN;

@@ -45,6 +45,7 @@ struct dns_zone_view {
 	bool (*is_alive)(const struct zone_entry *entry, void *data);
 	void *data;
 	enum dns_wildcards wildcard_mode;
+	bool omits_derived_names;
 	const char *linked_name; /* the query is for a link's alias of this name; or NULL */
 };
 

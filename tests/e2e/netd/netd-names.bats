@@ -3,7 +3,7 @@
 #
 # DNS on multi-host networks: each host answers for the containers of all hosts.
 #
-# covers: netd/names/* netd/networks/dns-zones.c lib/names/zone-file* overlay/rows/endpoint-row.* man/heddle-cluster.8.scd
+# covers: netd/names/* netd/networks/{dns-zones.c,task-names.*} lib/names/zone-file* overlay/rows/endpoint-row.* man/heddle-cluster.8.scd
 
 # shellcheck disable=SC2154 # bats sets output
 
@@ -369,4 +369,36 @@ page_names() { page_lines | sed '1,/heddle network create/d'; }
 	wait_for on_host a grep -q egressRate "$(conflist_path warp)"
 	join a web
 	answers a <<<"web web A soon: NOERROR $IP4_web"
+}
+
+@test "on another overlay of its tasks, a service's name gives those that may serve, unless a container has it" {
+	names_start a b
+	heddle a network create --driver overlay --dns back
+	network_everywhere back a b
+	join a proxy
+	join b gateway
+	join a one
+	join b two
+	heddle a attach --network back --alias shop one
+	heddle b attach --network back --alias shop two
+	heddle a service create --network back shop
+	answers a <<<"proxy shop A soon times=2: $(in_turn "$IP4_one" "$IP4_two")"
+	answers b <<<"gateway shop.warp AAAA soon times=2: $(in_turn "$IP6_one" "$IP6_two")"
+
+	heddle a service drain one
+	answers a <<<"proxy shop A soon: NOERROR $IP4_two"
+	answers b <<<"gateway shop A soon: NOERROR $IP4_two"
+	heddle a service drain --off one
+
+	container_serve a one "SYSTEM:echo one"
+	heddle a service update --health-tcp 80 --health-interval 100ms --health-retries 1 shop
+	answers a <<<"proxy shop A soon: NOERROR $IP4_one"
+	answers b <<<"gateway shop A soon: NOERROR $IP4_one"
+
+	join b namesake --alias shop
+	answers a <<<"proxy shop A soon: NOERROR $IP4_namesake"
+	heddle b detach namesake
+	heddle a service rm shop
+	answers a <<<"proxy shop.heddle.internal A soon: NXDOMAIN"
+	answers b <<<"gateway shop.heddle.internal A soon: NXDOMAIN"
 }

@@ -10,12 +10,13 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/print/time-parse.h"
+#include "host/engines/engine.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
-#include "cli/print/time-parse.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/engine-container.h"
 
 /* Precedes each piece of a log, unless the container has a terminal. */
 struct frame_header {
@@ -56,18 +57,17 @@ static size_t copy_bytes(FILE *from, FILE *to, size_t size)
 
 int docker_logs_print(const char *name, const char *query)
 {
-	AUTO_FREE char *path = xasprintf("/containers/%s/json", name);
-	AUTO_FREE char *log_path = xasprintf("/containers/%s/logs?%s", name, query);
-	AUTO_JSON json_t *container = dockerd_get_json(DOCKERD_SOCKET, path);
-	AUTO(dockerd_closep)
-	FILE *log = container ? dockerd_open(DOCKERD_SOCKET, log_path, 0) : nullptr;
+	AUTO(engine_container_freep) struct engine_container *container = nullptr;
+	AUTO(dockerd_closep) FILE *log = nullptr;
 	struct frame_header frame;
 
+	if (engine_inspect_docker_container(name, &container) == ENGINE_ANSWERED && container)
+		log = engine_open_docker_log(name, query);
 	if (!log)
 		return -ENOENT;
 	(void)setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);
 	(void)setvbuf(stderr, nullptr, _IOLBF, BUFSIZ);
-	if (json_is_true(json_object_get(json_object_get(container, "Config"), "Tty")))
+	if (container->has_terminal)
 		(void)copy_bytes(log, stdout, SIZE_MAX);
 	while (fread(&frame, sizeof(frame), 1, log) == 1)
 		if (copy_bytes(log, frame.fd == STDOUT_FILENO ? stdout : stderr,

@@ -107,6 +107,13 @@ enum engine_reply engine_inspect_docker_container(const char *id, struct engine_
 	return reply;
 }
 
+FILE *engine_open_docker_log(const char *id, const char *query)
+{
+	AUTO_FREE char *path = xasprintf("/containers/%s/logs?%s", id, query);
+
+	return dockerd_open(DOCKERD_SOCKET, path, 0);
+}
+
 enum engine_reply engine_inspect_docker_plugin(const char *name, enum engine_plugin_state *ret)
 {
 	AUTO_JSON json_t *doc = NULL;

@@ -13,6 +13,7 @@
 
 #include <jansson.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <sys/types.h>
 
 #include "lib/docker/engine-info.h"
@@ -85,6 +86,9 @@ void engine_match_clear(struct engine_match *match);
 
 /* @ret: NULL if Docker has no such container */
 enum engine_reply engine_inspect_docker_container(const char *id, struct engine_container **ret);
+
+/* Return: a container's log, to be closed by dockerd_closep(); NULL on failure.  Reads have no time limit. */
+FILE *engine_open_docker_log(const char *id, const char *query);
 
 enum engine_reply engine_inspect_docker_plugin(const char *name, enum engine_plugin_state *ret);
 

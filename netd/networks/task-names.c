@@ -10,7 +10,7 @@
 
 bool task_names_is_added(const struct endpoint_info *info, size_t index)
 {
-	return index > 0 && *info->names[index] == *DERIVED_NAME_MARK;
+	return index > 0 && index < info->n_names && *info->names[index] == *DERIVED_NAME_MARK;
 }
 
 struct endpoint *task_names_next_sibling(const struct endpoint *ep, const struct endpoint *previous)

@@ -81,7 +81,7 @@ start_on() {
 	[[ $status == 0 && $out == $'shop.2@a | version\t2\\e[2J' && $errout == *'tasks on b are left out'*'shop.2@a | ready' ]] || fail "$out $errout"
 	capture service a logs --all-hosts --tail 5 --since 1h shop
 	[[ $status == 0 && $(sort <<<"$out" | cut -f 1 | xargs) == 'shop.2@a | version shop.2@b | version' ]] || fail "$out $errout"
-	[[ -z $(service a logs --since 2999-01-01 shop 2>&1 | grep ' | ') ]]
+	[[ $(service a logs --since 2999-01-01 shop 2>&1) != *' | '* ]]
 	docker a run -dt --name terminal --network web --network-alias shop --stop-signal KILL app:2 sh -c 'echo typed; exec sleep 300'
 	has_line() { [[ $(service a logs shop 2>/dev/null) == *'terminal@a | typed'* ]]; }
 	wait_for has_line

@@ -102,6 +102,8 @@ forward to their _resolv.conf_.
 :  its addresses, read from the files of aardvark-dns
 |  host.docker.internal, host.containers.internal
 :  the upstream record if there is one, otherwise the host's address on the client's network; not available on internal and macvlan networks, in pods or in rootless containers
+|  anything else
+:  forwarded upstream, unless the client is only on internal networks, or an allow-list forbids the name
 
 A service's name precedes a container's.
 A container called host.docker.internal

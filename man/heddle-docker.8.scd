@@ -96,7 +96,7 @@ END
 # THE SPARE INTERFACE
 
 With _ports=docker_, a container that publishes a port gets a second interface, on docker_gwbridge, where dockerd reserves the ports. heddle sets
-this _spare_ down.
+this _spare_ down. Where heddle cannot use a spare, the ports work, and only *heddle ps* shows them.
 
 If docker_gwbridge does not exist, heddle creates it with a free subnet from its own pools, so Docker's 172.18.0.0/16 stays available. An
 existing one is not changed. The subnet comes from dockerd's pools if you have set _default-address-pools_, or if the network is missing at boot.
@@ -112,11 +112,6 @@ The gateway
 Several networks
 	heddle chooses the network of the default route and the ports as Docker does: by _gw-priority_, then dual-stack networks first, then by name.
 	Without a spare dockerd chooses, and 28.5 prefers a dual-stack network to a higher priority.
-
-macvlan
-	If a container on a macvlan is also on a heddle bridge network, and dockerd happens to connect the macvlan network first,
-	heddle falls back to _ports=heddle_: the ports
-	work, but *docker ps* does not show them.
 
 Docker's own macvlan and ipvlan
 	They give dockerd a gateway, so it reserves no ports for a container on one. heddle finds such a network in dockerd's data root, and allocates the
@@ -140,38 +135,16 @@ dockerd's other defaults
 	A bridge network that Docker creates gets the MTU and _enable_icc_ of the driver _bridge_ in _default-network-opts_, unless it has its own.
 	Repeat other options there under the key _heddle_.
 
-Relayed clients
-	If docker_gwbridge has IPv6, only TCP is relayed.
-
-Late settings
-	With *--userland-proxy=false*, the driver reads the ports of a container with a spare from dockerd's API. They open a few milliseconds after the
-	container starts; after a reboot, once dockerd has started all containers.
-
 A renamed bridge
 	heddle finds a spare by the name of docker_gwbridge's device. If that has another name, containers get no spare, and heddle allocates their ports as
 	with _ports=heddle_. To get them listed again, remove that docker_gwbridge while no container uses it, and restart the containers.
 
-# ALLOW-LISTS
-
-If docker_gwbridge is missing and heddle cannot create it, as at boot after *docker network prune*, a container on a network with an enforced allow-list
-gets no spare. heddle then allocates its ports as with _ports=heddle_: they work, but *docker ps* shows them only after a restart of the container.
-With Docker 27 and earlier, the same happens if docker_gwbridge lacks _enable_icc=false_.
-If the container is also on an open network, give its ports fixed numbers on the host: one whose number Docker chooses is lost if the open network joins first.
-
-Stop the containers with an allow-list before you replace docker_gwbridge by hand.
-
-If you write the conflist yourself, give its subnet a _gateway_. Without one, a container under an allow-list gets no default route if dockerd allocates its
-published ports, and Docker's resolver forwards no queries to a name server on the host's loopback address.
-
-# THE RESOLVER
-
-A starting dockerd, as after a reboot, answers only once it has started all containers. Until then, other hosts do not learn a container's names, and the
-aliases of *--link* are not known to heddle.
-
-Only a container's first nine networks give it a route to 169.254.53.53, which keeps *--dns 169.254.53.53* working on internal networks. Scripts that
-read the subnet or the interface from *ip route* must skip that route.
-
 # OTHER VERSIONS OF DOCKER
+
+Docker 28.0 to 29.0
+	With heddle's IPAM driver, as on a network from *heddle network create*, a container's own name has an address such as _::ffff:10.70.2.2_ in
+	_/etc/hosts_. *hostname -i* prints that, and with musl an IPv4 lookup of that name fails. Upgrade Docker, use Docker's IPAM driver, or give the
+	container a fixed address and a matching *--add-host*.
 
 Docker 27 and earlier
 	The default route, ports and names are usually ready before the container's process starts, but heddle cannot delay the start to guarantee it.

@@ -134,9 +134,7 @@ The key _unpublished_ controls new connections to ports that are not published. 
 
 *markBit* (number, 0 to 31, default 25)
 	The bit of the packet mark that is set on accepted packets; see OTHER TOOLS' RULES. All networks on a host share one bit. The first network
-	with this key selects the bit, and a different value in another network is an error. Allow-lists use bit 31 between a bridge and its tc
-	filter. Allow-lists are still enforced if you choose bit 31 here. However, on a kernel without that tc filter the bit stays set, so
-	other tools' rules would accept every packet that an allow-list has marked.
+	with this key selects the bit, and a different value in another network is an error. Bit 31 is taken by the bridges' tc filter.
 
 	To change a host's bit, run *nft delete chain inet heddle forward*, start a container on a network with the new value, and then delete the
 	iptables rule for the old mark by hand.
@@ -208,8 +206,8 @@ give the qdiscs of bridge ports the handles *7800:* to *7fff:*.
 
 # OTHER TOOLS' RULES
 
-A dockerd that starts later sets the policy DROP if forwarding has heddle's value 2. While it has that value, and _/usr/bin/dockerd_,
-_/usr/sbin/dockerd_ or _/var/lib/docker_ exists, ADD therefore adds the rule that accepts its mark to FORWARD in advance.
+heddle marks the packets that it accepts. If the iptables chain FORWARD drops by default, ADD adds a rule that accepts this mark. It also adds the
+rule if _/usr/bin/dockerd_, _/usr/sbin/dockerd_ or _/var/lib/docker_ exists, because dockerd sets that policy when it starts.
 *heddle restore-host* deletes the rule, and leaves the empty chain.
 
 Like any rule in FORWARD, this one turns off _fastpath_ true on all networks. A network with that value therefore does not add it in advance,

@@ -123,6 +123,7 @@ connected socket. Refused connections end too quickly to be listed; use *heddle 
 
 # GRAPH
 
+*heddle graph* draws this host's networks and their containers as a diagram.
 A dashed outline marks a container that is gone but has left stale state behind.
 
 The diagram includes networks created by Podman, nerdctl and other tools. Predefined networks appear only if they have containers.

@@ -24,7 +24,6 @@ Options marked with + may be repeated. Boolean options accept a value, as in *--
 *--subnet* _CIDR_ +
 	The network's subnet. A bridge network can have one subnet per address family. 0.0.0.0/LENGTH or ::/LENGTH requests any free subnet of that
 	size.
-	The driver for Docker also accepts a subnet that needs *--force*.
 
 	Without this option, heddle picks the first free /20 in 10.48.0.0/12 or 172.16.0.0/16, and after that the first free /24 in
 	10.16.0.0/12.
@@ -191,7 +190,8 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	address. On single-host networks that Docker has created, its containers are then relayed as with *force*; see HEDDLE-PORTS in *heddle-portmap*(8).
 
 *com.docker.network.driver.mtu*, *mtu* (all drivers; 68 to 65535, or 0 for the default)
-	The MTU.
+	The containers' MTU. The default of a bridge network is 1500, whatever the uplink has; the host clamps TCP's MSS to its route. That of an overlay
+	on links of 1500 is 1450, or 1370 if it is encrypted (MTU in *heddle-overlay*(8)).
 
 *ingress_rate*, *egress_rate* (bridge and overlay; 8 kbit/s to 1,000 Gbit/s, or 0 for no limit, the default)
 	Limit the rate at which each container receives, and at which it sends (*heddle-bandwidth*(8)). The value is a number with one of the
@@ -223,7 +223,8 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	lan1 and so on. Other engines choose their own interface names.
 
 *ports* (bridge and overlay; *docker* or *heddle*, default docker)
-	Selects who allocates the published ports of Docker containers.
+	Selects who allocates the published ports of Docker containers. With *docker*, such a container gets a spare interface, and *docker ps* shows
+	its ports. With *heddle*, it starts faster, and only *heddle ps* shows them.
 
 *list_exposed* (all drivers; true, false or auto, default auto)
 	Whether Docker lists the ports that a container exposes but does not publish. Such a container then gets a spare interface (*heddle-docker*(8)). *auto*

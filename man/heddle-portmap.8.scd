@@ -132,8 +132,7 @@ its clients (see CONDITIONS), the port stays closed until you run *heddle repair
 	keys from the bridge plugin. The keys have no effect with iptables.
 
 *markMasqBit* (0 to 31, default 13)
-	With iptables, the mark bit that selects packets for masquerading. nftables does not need a mark bit. Avoid 31 on a host with an
-	allow-list, which uses that bit: with br_netfilter, connections from a network with an allow-list would lose the mark and not be masqueraded.
+	With iptables, the mark bit that selects packets for masquerading. nftables does not need a mark bit. Avoid 31, which the bridges' tc filter clears.
 
 *externalSetMarkChain* (string)
 	With iptables, another tool's existing chain that marks packets for masquerading. If this key is combined with _"backend": "nftables"_, the

@@ -157,11 +157,6 @@ The watcher logs a line that begins with _repaired_ for each piece of damage. If
 _updated_. If a repair is undone again and again, the watcher delays it by up to 30 seconds. A flush of the ruleset counts for that only if it
 comes within a second of the last repair.
 
-An engine may have read a network's file just before it changed, and then starts the container with the former settings. On a network that
-heddle created, the plugin adds the firewall's new restrictions itself. If the start ends within a minute of the change, the watcher applies
-the other settings about three seconds later. After a slower start, or on a host without the watcher, run *heddle repair*. With any other
-conflist, such a start can lift the new restrictions for the whole network.
-
 The watcher removes a network's bridge, rules, recorded lookups and empty lease directory from this host in two cases:
 
 - Podman has removed a network that it created, and no other engine needs it.

@@ -140,7 +140,8 @@ Global options go before the command.
 	The directory where Podman 5 and later store their networks. *heddle* uses only the networks whose driver is *heddle*. Default:
 	_network_config_dir_ of _containers.conf_, if Podman uses netavark and that is not the directory of the CNI configs. Otherwise
 	_/etc/containers/networks_ for root, and for other users _networks_ in their graph root, which is _~/.local/share/containers/storage_
-	unless _storage.conf_ moves it.
+	unless _storage.conf_ moves it. If only Podman's command line or its own build names another directory, pass this option to each command, and give
+	each network a *--subnet*.
 
 *--state-dir*=_DIR_
 	The directory for heddle's own state, such as config-only networks, which engines must not see. Default: _/var/lib/heddle_.

@@ -313,7 +313,7 @@ add_ipv6() {
 		cannot_reach app 203.0.113.200
 		heddle_ok network update --internal=false -o icc=true lan
 	done
-	reaches app 203.0.113.200 # the limit that security.md states
+	reaches app 203.0.113.200 # the limit that lan.md states
 }
 
 @test "doctor names the limits of --internal, and the gap with DHCP or a separate firewall plugin" {
@@ -370,7 +370,7 @@ add_ipv6() {
 	never_arrives vm $TV tv
 	reaches tv $VM
 
-	# The remedy of security.md.
+	# The remedy of lan.md.
 	edit_network lan '.plugins[0].firewall.egress = [{cidr: "198.51.100.0/24"}]'
 	heddle_ok repair
 	never_arrives tv $VM vm

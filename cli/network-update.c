@@ -15,8 +15,10 @@
 #include "cli/doctor/setting-addresses.h"
 #include "cli/network-log.h"
 #include "cli/network-option-flags.h"
+#include "cli/print/changes.h"
 #include "host/attachments/reconcile.h"
 #include "host/networks/bridge.h"
+#include "host/networks/create.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/ownership.h"
 #include "host/networks/cluster-network.h"
@@ -95,8 +97,7 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 		{ "force", 0, NULL,
 		  "Allow a subnet that overlaps a LAN of this host, or nodes of an older release",
 		  .flag = &job->force },
-		{ "dry-run", 'n', NULL, "Print the changes, and change nothing",
-		  .flag = &job->dry_run },
+		DRY_RUN_OPTIONS(line),
 		{ "driver", 'd', "DRIVER", "Refused unless unchanged",
 		  .text = &immutable_flags->driver },
 		{ "scope", 0, "SCOPE", "Refused unless unchanged",
@@ -247,14 +248,21 @@ static bool has_list_of_any_kind(const struct network *net)
 	return firewall.egress.is_set || firewall.ingress.is_set;
 }
 
+/* A whole command line has all options, so only those count that it changes. */
+static bool names_option(const struct update_job *job, const char *key)
+{
+	if (job->request.whole)
+		return has_changed_option(job, key);
+	return network_update_names(&job->request, &job->new_net, CHANGE_OPTION, key);
+}
+
 static bool names_restriction(const struct update_job *job)
 {
 	for (const struct firewall_key *key = firewall_keys; key->name; key++)
-		if (key->option &&
-		    network_update_names(&job->request, &job->new_net, CHANGE_OPTION, key->option))
+		if (key->option && names_option(job, key->option))
 			return true;
 
-	return job->request.internal_given;
+	return job->request.internal_given || has_change(job, CHANGE_INTERNAL);
 }
 
 /* The watcher may apply the new file before this process does. */
@@ -275,9 +283,7 @@ static int apply_saved_settings(const struct host_conf *host_conf, const struct 
 	int r;
 
 	conn_recheck->is_recheck_forced = names_restriction(job);
-	conn_recheck->changes_icc_except = network_update_names(&job->request, &job->new_net,
-								CHANGE_OPTION,
-								DRIVER_OPTION_ICC_EXCEPT);
+	conn_recheck->changes_icc_except = names_option(job, DRIVER_OPTION_ICC_EXCEPT);
 	r = network_reconcile_update(host_conf, job->new_net.name, conn_recheck, report, e);
 	if (r < 0)
 		return r;
@@ -296,16 +302,17 @@ static int apply_saved_settings(const struct host_conf *host_conf, const struct 
 		allow_logger_set_mode(net->name, conflist_get_firewall(net->conflist).is_audit
 							 ? ALLOW_LOG_AUDIT
 							 : ALLOW_LOG_ENFORCE);
-	if (net->bridge_or_parent && has_change(job, CHANGE_OPTION) && !has_list_of_any_kind(net) &&
+	if (net->bridge_or_parent && (job->request.whole || has_change(job, CHANGE_OPTION)) &&
+	    !has_list_of_any_kind(net) &&
 	    allow_bridge_remove(net->name, net->bridge_or_parent, &why) < 0)
 		notice_warn_error(&why);
 	if (has_change(job, CHANGE_SUBNET) && network_ensure_bridge(net, false, &why) < 0)
 		notice_warn_error(&why);
 	if (podman_mirror_sync_networks(host_conf, &why) < 0)
 		notice_warn_failure(&why, "cannot update Podman's networks");
-	/* Docker's entry cannot be changed, and only these of its settings have an effect. */
-	if (has_change(job, CHANGE_SUBNET) || has_change(job, CHANGE_INTERNAL) ||
-	    has_changed_option(job, "ports"))
+	/* Docker's entry cannot be changed, and only these of its settings have an effect.  A killed `create` has left none. */
+	if (job->request.whole || has_change(job, CHANGE_SUBNET) ||
+	    has_change(job, CHANGE_INTERNAL) || has_changed_option(job, "ports"))
 		docker_mirror_add_network(host_conf, net);
 
 	return 0;
@@ -313,38 +320,41 @@ static int apply_saved_settings(const struct host_conf *host_conf, const struct 
 
 /* ---- output ---------------------------------------------------------------- */
 
-static const char *format_update_class(enum update_class update)
-{
-	return update == UPDATE_LIVE ? "live" : "for new containers";
-}
-
-static void print_json(const struct update_job *job, const struct reconcile_report *report,
-		       json_t *restart, json_t *cut_off, json_t *pending_nodes, int n_ended_conns)
+/* Return: a new array.  An omitted option is easily overlooked, so a whole command line says what it opens. */
+static json_t *format_changes(const struct update_job *job, const struct network *old)
 {
 	json_t *changes = json_array();
-	AUTO_JSON json_t *all = json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O, s:O*}", "network",
-					  job->new_net.name, "dryRun", job->dry_run, "changes",
-					  changes, "repaired", report->repaired, "restart", restart,
-					  "left", report->left_unrepaired, "failed", report->failed,
-					  "pendingNodes", pending_nodes);
 
+	if (job->effective_old_net.name)
+		old = &job->effective_old_net;
 	for (const struct network_change *c = job->changes.items;
-	     c < job->changes.items + job->changes.count; c++)
-		json_array_append_new(changes,
-				      json_pack("{s:s, s:s*, s:s?, s:s?, s:b}", "setting",
-						network_change_kind_str(c->kind), "name", c->name,
-						"from", c->old_value, "to", c->new_value, "live",
-						c->update_class == UPDATE_LIVE));
-	json_object_set(all, "cutOff", cut_off);
-	json_object_set_new(all, "endedConnections", json_integer(n_ended_conns));
-	command_print_json(all, JSON_INDENT(2));
+	     c < job->changes.items + job->changes.count; c++) {
+		json_t *row = changes_add(changes, network_change_kind_str(c->kind), c->name,
+					  c->old_value, c->new_value);
+
+		json_object_set_new(row, "live", json_boolean(c->update_class == UPDATE_LIVE));
+		if (job->request.whole)
+			json_object_set_new(row, "opens",
+					    json_boolean(network_change_can_open(c, old,
+										 &job->new_net)));
+	}
+
+	return changes;
 }
 
-static const char *format_value(const char *value)
+static void print_json(const struct update_job *job, json_t *changes,
+		       const struct reconcile_report *report, json_t *restart, json_t *cut_off,
+		       json_t *pending_nodes, int n_ended_conns)
 {
-	if (!value)
-		return "unset";
-	return *value ? value : "\"\"";
+	AUTO_JSON json_t *all =
+		json_pack("{s:s*, s:s, s:b, s:O, s:O, s:O, s:O, s:O, s:O*, s:O, s:i}", "Id",
+			  job->request.whole ? job->new_net.id : nullptr, "network",
+			  job->new_net.name, "dryRun", job->dry_run, "changes", changes, "repaired",
+			  report->repaired, "restart", restart, "left", report->left_unrepaired,
+			  "failed", report->failed, "pendingNodes", pending_nodes, "cutOff",
+			  cut_off, "endedConnections", n_ended_conns);
+
+	command_print_json(all, JSON_INDENT(2));
 }
 
 /* The repairs are left out where they would only repeat the changes, once for each container. */
@@ -356,13 +366,6 @@ static void print_text(const struct update_job *job, const struct reconcile_repo
 		printf(has_options ? "network %s already has these settings\n"
 				   : "network %s keeps its settings: no option was given\n",
 		       job->new_net.name);
-	for (const struct network_change *c = job->changes.items;
-	     c < job->changes.items + job->changes.count; c++)
-		escape_print_line(stdout, "%s %s%s%s: %s -> %s (%s)",
-				  job->dry_run ? "would change" : "changed",
-				  network_change_kind_str(c->kind), c->name ? " " : "",
-				  c->name ?: "", format_value(c->old_value),
-				  format_value(c->new_value), format_update_class(c->update_class));
 	if (n_ended_conns > 0)
 		printf("ended %d open connection%s that the settings forbid\n", n_ended_conns,
 		       n_ended_conns == 1 ? "" : "s");
@@ -458,67 +461,112 @@ static void note_that_settings_are_saved(struct err *e)
 	err_add_line(e, &line);
 }
 
+/* Save and apply @job to @net of @s, and print the result.  Return: as a command. */
+static int run_update(const struct host_conf *host_conf, const struct command_line *line,
+		      const struct store *s, const struct network *net, struct update_job *job,
+		      bool has_options, struct err *e)
+{
+	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
+	AUTO_JSON json_t *restart = json_array(), *pending_nodes = NULL, *changes = NULL;
+	AUTO_JSON json_t *cut_off = json_array(), *restored_by_restart = json_array();
+	const bool had_pending_edit = update_has_pending_edit(host_conf, net);
+	struct connection_recheck conn_recheck = { 0 };
+	int r;
+
+	job->dry_run = line->dry_run;
+	if (is_managed_by_netd(net))
+		r = update_save_cluster_network(host_conf, s, net, job, e);
+	else
+		r = update_save_local_network(host_conf, net->name, job, e);
+	if (r < 0)
+		return r;
+
+	reconcile_report_init(&report, REPAIR_OURS);
+	if (!draft_network_is_shadowed(host_conf, net)) {
+		if (job->dry_run)
+			update_list_pending_repairs(host_conf, net, report.repaired);
+		else
+			r = apply_saved_settings(host_conf, job, &conn_recheck, &report, e);
+		if (r < 0)
+			note_that_settings_are_saved(e);
+		else
+			r = update_list_restarts(host_conf, net, &job->new_net, &job->changes,
+						 restart, e);
+		if (r >= 0)
+			r = list_cut_off(host_conf, s, job, cut_off, restored_by_restart, e);
+		add_missing_restarts(restart, report.needs_restart);
+	}
+	if (is_managed_by_netd(net) && !job->dry_run)
+		pending_nodes = update_wait_for_nodes(host_conf, net->name);
+	changes = format_changes(job, net);
+	if (line->json) {
+		add_missing_restarts(restart, restored_by_restart);
+		print_json(job, changes, &report, restart, cut_off, pending_nodes,
+			   count_ended_connections(job, &conn_recheck));
+	} else {
+		changes_print(stdout, line, changes);
+		print_text(job, &report, restart, has_options, had_pending_edit,
+			   count_ended_connections(job, &conn_recheck));
+		reconcile_print_report_rows(stdout, job->dry_run ? "would cut off" : "cut off",
+					    cut_off);
+	}
+	warn_about_likely_typos(net, job);
+	warn_about_docker_network(net, job);
+	overlay_warn_of_exposure(&job->new_net, net);
+	if (r < 0)
+		return r;
+	if (update_has_pending_live_node(pending_nodes) || json_array_size(report.failed) > 0)
+		return COMMAND_FAILED;
+
+	return changes_get_status(line, job->changes.count + json_array_size(report.repaired) > 0);
+}
+
 int command_network_update(const struct host_conf *host_conf, struct command_line *line,
 			   struct err *e)
 {
-	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
 	AUTO(update_job_clear) struct update_job job = { 0 };
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO_JSON json_t *restart = json_array(), *pending_nodes = NULL;
-	AUTO_JSON json_t *cut_off = json_array(), *restored_by_restart = json_array();
-	struct connection_recheck conn_recheck = { 0 };
 	struct fixed_flags immutable_flags = { 0 };
 	const struct network *net;
 	const int n_words = line->argc;
-	bool had_pending_edit;
 	int r;
 
 	parse_update_options(line, &job, &immutable_flags);
 	r = load_updatable_network(host_conf, line, &immutable_flags, &s, &net, e);
 	if (r < 0)
 		return r;
-	had_pending_edit = update_has_pending_edit(host_conf, net);
-	if (is_managed_by_netd(net))
-		r = update_save_cluster_network(host_conf, &s, net, &job, e);
-	else
-		r = update_save_local_network(host_conf, net->name, &job, e);
+
+	return run_update(host_conf, line, &s, net, &job,
+			  n_words > 2 + line->dry_run + line->wants_exit_code, e);
+}
+
+int network_update_to_request(const struct host_conf *host_conf, const struct command_line *line,
+			      struct store *s, struct network_request *request, struct err *e)
+{
+	const struct network *net = store_network_by_name(s, request->net.name);
+	const enum creator creator = ownership_get_network_creator(net);
+	AUTO(update_job_clear)
+	struct update_job job = {
+		.request = { .whole = &request->net,
+			     .ipv6_given =
+				     request->ipv6_given ||
+				     network_pairs_get(&request->net.options, DRIVER_OPTION_IPV6) },
+		.force = request->skips_host_address_checks,
+	};
+	int r;
+
+	if (creator == CREATOR_DOCKER || creator == CREATOR_PODMAN) {
+		r = err_msg(e, EPERM,
+			    "cannot make network %s equal to this command line: %s created it, and "
+			    "keeps its own copy of the settings",
+			    net->name, creator == CREATOR_DOCKER ? "Docker" : "Podman");
+		return err_advise(e, r, "; ", "change single settings with heddle network update");
+	}
+	r = update_check_owner(net, e);
+	if (r == 0)
+		r = network_complete_for_update(request, s, e);
 	if (r < 0)
 		return r;
 
-	reconcile_report_init(&report, REPAIR_OURS);
-	if (!draft_network_is_shadowed(host_conf, net)) {
-		if (job.dry_run)
-			update_list_pending_repairs(host_conf, net, report.repaired);
-		else
-			r = apply_saved_settings(host_conf, &job, &conn_recheck, &report, e);
-		if (r < 0)
-			note_that_settings_are_saved(e);
-		else
-			r = update_list_restarts(host_conf, net, &job.new_net, &job.changes,
-						 restart, e);
-		if (r >= 0)
-			r = list_cut_off(host_conf, &s, &job, cut_off, restored_by_restart, e);
-		add_missing_restarts(restart, report.needs_restart);
-	}
-	if (is_managed_by_netd(net) && !job.dry_run)
-		pending_nodes = update_wait_for_nodes(host_conf, net->name);
-	if (line->json) {
-		add_missing_restarts(restart, restored_by_restart);
-		print_json(&job, &report, restart, cut_off, pending_nodes,
-			   count_ended_connections(&job, &conn_recheck));
-	} else {
-		print_text(&job, &report, restart, n_words > 2 + job.dry_run, had_pending_edit,
-			   count_ended_connections(&job, &conn_recheck));
-		reconcile_print_report_rows(stdout, job.dry_run ? "would cut off" : "cut off",
-					    cut_off);
-	}
-	warn_about_likely_typos(net, &job);
-	warn_about_docker_network(net, &job);
-	overlay_warn_of_exposure(&job.new_net, net);
-	if (r < 0)
-		return r;
-	if (update_has_pending_live_node(pending_nodes))
-		return COMMAND_FAILED;
-
-	return json_array_size(report.failed) > 0 ? COMMAND_FAILED : COMMAND_OK;
+	return run_update(host_conf, line, s, net, &job, true, e);
 }

@@ -5,6 +5,13 @@
 
 #include "cli/print/subcommand-args.h"
 
+struct network_request;
+struct store;
+
 command_run command_network_update;
+
+/* `create --update`: make the network of @s that has the name in @request equal to it.  Return: as a command. */
+int network_update_to_request(const struct host_conf *host_conf, const struct command_line *line,
+			      struct store *s, struct network_request *request, struct err *e);
 
 #endif

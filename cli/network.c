@@ -30,6 +30,7 @@
 #include "host/networks/docker-id-map.h"
 #include "host/networks/store.h"
 #include "host/networks/overlay-exposure.h"
+#include "cli/print/changes.h"
 #include "cli/print/subcommand-args.h"
 #include "cli/print/network-filter.h"
 #include "cli/print/template.h"
@@ -94,7 +95,7 @@ static char *format_create_help(void)
 
 /* Fills in @request from the command line.  Exits on a usage error. */
 static void parse_create_options(struct command_line *line, struct network_request *request,
-				 struct err *e)
+				 bool *may_update, struct err *e)
 {
 	bool dns_given = false, no_dns = false;
 	const char *config_from = NULL;
@@ -134,6 +135,9 @@ static void parse_create_options(struct command_line *line, struct network_reque
 		  .dest = &request->net.options },
 		{ "label", 0, "KEY=VALUE", "Label (repeatable)", .parse = network_flag_parse_pair,
 		  .dest = &request->net.labels },
+		{ "update", 0, NULL, "If the network exists, make it equal to this command line",
+		  .flag = may_update },
+		DRY_RUN_OPTIONS(line),
 		{ "force", 0, NULL, "Allow a subnet that overlaps a LAN of this host",
 		  .flag = &request->skips_host_address_checks },
 		{ "config-only", 0, "BOOL",
@@ -154,11 +158,54 @@ static void parse_create_options(struct command_line *line, struct network_reque
 	if (network_flag_check_utf8(line->argv[0], e) < 0 ||
 	    (config_from && network_flag_check_utf8(config_from, e) < 0))
 		command_exit_usage_error(line, e);
+	if (*may_update && request->net.config_only)
+		command_exit_usage(line, "--update: a configuration template cannot be changed");
 
+	request->dry_run = line->dry_run;
 	request->net.name = xstrdup(line->argv[0]);
 	request->net.config_from = config_from ? xstrdup(config_from) : NULL;
 	request->net.has_dns = request->net.has_dns && !no_dns;
 	request->dns_by_default = !dns_given && !no_dns;
+}
+
+/* @template: is not changed.  Return: as a command. */
+static int create_network(const struct host_conf *host_conf, const struct command_line *line,
+			  const struct network_request *template, bool may_update, struct err *e)
+{
+	AUTO(network_request_clear) struct network_request request = *template;
+	AUTO_JSON json_t *changes = json_array(), *result = nullptr;
+	const struct network *net = &request.net;
+	const bool changes_host = !is_draft_conf_dir(host_conf) && !line->dry_run;
+	int r;
+
+	network_copy(&template->net, &request.net);
+	/* A member of the group heddle creates networks through netd, and cannot write this file. */
+	if (changes_host && forward_guard_save_policy(host_conf, e) < 0 &&
+	    (e->errnum != EACCES || geteuid() == 0))
+		notice_warn_error(e);
+	r = network_create_and_save(host_conf, &request, e);
+	request.ipam = (struct network_ipam){ 0 }; /* the template's */
+	if (r < 0)
+		return r;
+	warn_if_default_pod_network(host_conf, net);
+	overlay_warn_of_exposure(net, NULL);
+	network_log_warn_of_audit_without_list(net);
+	setting_warn_about_outbound_addresses(net);
+	if (changes_host)
+		engines_register_network(host_conf, net);
+	if (!line->dry_run && !net->config_only && is_cluster_network(host_conf, net))
+		obstacles_wait_and_warn(host_conf, net->name);
+	changes_add(changes, "network", nullptr, nullptr, net->name);
+	result = json_pack("{s:s, s:s, s:b, s:O}", "Id", net->id, "network", net->name, "dryRun",
+			   line->dry_run, "changes", changes);
+	if (line->json)
+		command_print_json(result, JSON_COMPACT);
+	else if (may_update || line->dry_run)
+		changes_print(stdout, line, changes);
+	else
+		puts(net->id);
+
+	return changes_get_status(line, true);
 }
 
 static int cmd_network_create(const struct host_conf *host_conf, struct command_line *line,
@@ -166,28 +213,24 @@ static int cmd_network_create(const struct host_conf *host_conf, struct command_
 {
 	AUTO(network_request_clear)
 	struct network_request request = { .net.ipv4 = true, .creator = CREATOR_COMMAND };
+	AUTO(store_clear) struct store s = { 0 };
+	bool may_update = false;
 	int r;
 
-	parse_create_options(line, &request, e);
+	parse_create_options(line, &request, &may_update, e);
 	docker_ids_wait_for_network(host_conf, request.net.name);
-	/* A member of the group heddle creates networks through netd, and cannot write this file. */
-	if (!is_draft_conf_dir(host_conf) && forward_guard_save_policy(host_conf, e) < 0 &&
-	    (e->errnum != EACCES || geteuid() == 0))
-		notice_warn_error(e);
-	r = network_create_and_save(host_conf, &request, e);
+	if (!may_update)
+		return create_network(host_conf, line, &request, false, e);
+	r = store_load(host_conf, NULL, &s, e);
 	if (r < 0)
 		return r;
-	warn_if_default_pod_network(host_conf, &request.net);
-	overlay_warn_of_exposure(&request.net, NULL);
-	network_log_warn_of_audit_without_list(&request.net);
-	setting_warn_about_outbound_addresses(&request.net);
-	if (!is_draft_conf_dir(host_conf))
-		engines_register_network(host_conf, &request.net);
-	if (!request.net.config_only && is_cluster_network(host_conf, &request.net))
-		obstacles_wait_and_warn(host_conf, request.net.name);
-	printf(line->json ? "{\"Id\":\"%s\"}\n" : "%s\n", request.net.id);
+	if (!store_network_by_name(&s, request.net.name)) {
+		r = create_network(host_conf, line, &request, true, e);
+		if (r >= 0 || !network_was_created_meanwhile(host_conf, request.net.name, r, e, &s))
+			return r;
+	}
 
-	return COMMAND_OK;
+	return network_update_to_request(host_conf, line, &s, &request, e);
 }
 
 /* ---- network inspect ---------------------------------------------------------------- */

@@ -34,6 +34,16 @@ Options marked with + may be repeated. Boolean options accept a value, as in *--
 
 	A *macvlan* network without a subnet gets its addresses from the LAN's DHCP server (*heddle-dhcp*(8)).
 
+*--update*
+	If a network has exactly this name, make it equal to this command line, as *heddle-network-update*(8) does, and print the changes in place
+	of the ID. Each says if it can open traffic; with *--json*, in _opens_. What the line omits returns to its default, also where the file was
+	edited by hand. An omitted subnet, range, gateway, IPv6, VNI, bridge name or *encrypted* stays.
+
+	A line that needs a new network is refused, and changes nothing. So is a network that Docker or Podman has created.
+
+*-n*, *--dry-run*, *--exit-code*
+	As in *heddle-network-update*(8). For a new cluster network, a dry run does not check whether the cluster has the VNI and subnet free.
+
 *--force*
 	Accept a subnet that overlaps one of the host's LANs. The host can then no longer reach its neighbours in that range.
 
@@ -279,7 +289,7 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 
 # EXIT STATUS
 
-0 on success; 1 on failure, with the reason on stderr; 125 on a usage error.
+See *heddle*(8).
 
 # SEE ALSO
 

@@ -66,8 +66,12 @@ Options marked with + may be repeated.
 *-n*, *--dry-run*
 	Validate and print the changes, but change nothing.
 
+*--exit-code*
+	With *--dry-run*, exit with 2 if a setting would change or a container would be repaired.
+
 With *--json*, the output is an object with _network_, _dryRun_, _changes_, and four lists of attachments: _repaired_, _restart_, _left_
-(left alone on purpose) and _failed_. The exit status is 1 if an attachment has failed.
+(left alone on purpose) and _failed_. The exit status is 1 if an attachment has failed. A change has _setting_, _from_ and _to_, which may be null, and
+may have _name_ and _live_.
 
 # HAND EDITS AND SYMLINKS
 

@@ -269,6 +269,8 @@ void command_parse_args(struct command_line *line, const struct command_option *
 	argp_err_exit_status = COMMAND_USAGE;
 	(void)argp_parse(&argp, argc, argv, 0, NULL, &input);
 	check_argument_count(line, args ? args : "", option, last, input.hint);
+	if (line->wants_exit_code && !line->dry_run)
+		command_exit_usage(line, "--exit-code needs --dry-run");
 }
 
 void command_exit_usage(const struct command_line *line, const char *fmt, ...)

@@ -39,6 +39,7 @@ struct strlist;
 enum command_exit {
 	COMMAND_OK = 0,
 	COMMAND_FAILED = 1,  /* the reason is on stderr */
+	COMMAND_DIFFERS = 2, /* a dry run with --exit-code has found a change */
 	COMMAND_USAGE = 125, /* invalid command line */
 };
 
@@ -49,6 +50,7 @@ struct command_line {
 	int argc;
 	bool has_double_dash; /* there was a "--" */
 	bool json;
+	bool dry_run, wants_exit_code;	       /* of commands that have DRY_RUN_OPTIONS */
 	enum err_reason extra_argument_reason; /* of the error for one argument too many */
 };
 

@@ -46,6 +46,7 @@ struct network_request {
 	bool dns_by_default;	      /* enable DNS, unless containers cannot reach the host */
 	bool already_has_containers;  /* it already has containers, so overlaps are tolerated */
 	bool may_span_cluster; /* it may become a cluster network: avoid all nodes' subnets */
+	bool dry_run;	       /* validate, and create nothing */
 	enum creator creator;
 	const char *docker_network_id; /* with CREATOR_DOCKER; borrowed */
 };
@@ -64,6 +65,19 @@ void network_request_clear(struct network_request *request);
  */
 int network_create_and_save(const struct host_conf *host_conf, struct network_request *request,
 			    struct err *e);
+
+/*
+ * Whether the failure @r of network_create_and_save() is because another process or host was faster.
+ * Then @e is reset, and @s is loaded and has that network.
+ */
+bool network_was_created_meanwhile(const struct host_conf *host_conf, const char *name, int r,
+				   struct err *e, struct store *s);
+
+/*
+ * Validate @request, and complete what depends neither on the host nor on other networks, for
+ * network_update.whole.  @s: loses the data of a template.  Return: as network_create_and_save().
+ */
+int network_complete_for_update(struct network_request *request, struct store *s, struct err *e);
 
 /*
  * Validate and complete a network that the engine saves itself. @request->net may already have

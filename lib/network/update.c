@@ -10,6 +10,8 @@
 #include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
+#include "lib/cni/firewall-keys.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/ip-range.h"
 
@@ -37,6 +39,21 @@ int network_update_refuse(const struct network *net, const char *setting, const 
 		"create a new network with that setting, and move the containers to it");
 
 	return -ENOTSUP;
+}
+
+static int check_kind_unchanged(const struct network *from, const struct network *to, struct err *e)
+{
+	if (strcmp(from->driver, to->driver) != 0)
+		return network_update_refuse(from, "the driver",
+					     "the containers' interfaces were created by it", e);
+	if (from->scope != to->scope)
+		return network_update_refuse(from, "the scope",
+					     "it decides who allocates the addresses", e);
+	if (from->has_dns != to->has_dns)
+		return network_update_refuse(from, "--dns", "it is in the containers' resolv.conf",
+					     e);
+
+	return 0;
 }
 
 /* ---- applying options ------------------------------------------------------ */
@@ -149,6 +166,42 @@ static int edit_list_option(struct network *net, const struct network_pair *edit
 	return set_option(net, edit->key, list, e);
 }
 
+/* Remove the options that @whole lacks, and set the others. */
+static int replace_options(struct network *net, const struct network *whole, struct err *e)
+{
+	static const char *const staying[] = { "com.docker.network.bridge.name", "vni",
+					       "encrypted" };
+	AUTO(network_pairs_clear) struct network_pairs options = { 0 };
+	struct network wanted = *net; /* a shallow copy */
+
+	for (size_t i = 0; i < whole->options.count; i++)
+		network_pairs_add(&options, whole->options.items[i].key,
+				  whole->options.items[i].value);
+	for (size_t i = 0; i < ARRAY_SIZE(staying); i++) {
+		const struct network_pair *pair = driver_option_find(net, staying[i]);
+
+		if (pair && !driver_option_find(whole, staying[i]))
+			network_pairs_add(&options, pair->key, pair->value);
+	}
+	wanted.options = options;
+	for (size_t i = net->options.count; i-- > 0;) {
+		const struct network_pair *pair = &net->options.items[i];
+		struct driver_option_info option;
+		const int r = driver_option_describe(net, pair->key, &option, e);
+
+		if (r < 0)
+			return r;
+		/* A fixed option stays as it is written if the line means the same. */
+		if (option.update_class == UPDATE_REFUSED
+			    ? driver_options_check_applied(&wanted, pair->key, pair->value, NULL) <
+				      0
+			    : !driver_option_find(&wanted, pair->key))
+			network_pairs_remove(&net->options, pair->key);
+	}
+
+	return set_requested_options(net, &options, e);
+}
+
 static int apply_options(struct network *net, const struct network_update *u, struct err *e)
 {
 	int r = 0;
@@ -167,6 +220,15 @@ static int apply_options(struct network *net, const struct network_update *u, st
 
 /* ---- applying addresses ---------------------------------------------------- */
 
+static void list_aux_addresses(const struct network *net, struct network_pairs *ret)
+{
+	char text[IP_STRLEN];
+
+	for (const struct network_subnet *s = net->subnets; s < net->subnets + net->n_subnets; s++)
+		for (size_t i = 0; i < s->n_aux; i++)
+			network_pairs_add(ret, s->aux[i].name, ip_str(&s->aux[i].addr, text));
+}
+
 static void remove_aux_address(struct network *net, const char *name)
 {
 	for (struct network_subnet *s = net->subnets; s < net->subnets + net->n_subnets; s++)
@@ -178,16 +240,28 @@ static void remove_aux_address(struct network *net, const char *name)
 		}
 }
 
-static bool has_subnet(const struct network *net, const char *text)
+/* @wanted: may be 0.0.0.0/LENGTH or ::/LENGTH, for any subnet of that size.  Return: NULL if @net lacks it. */
+static struct network_subnet *find_subnet(const struct network *net, const struct ip_net *wanted)
 {
-	const struct network_subnet *s;
-	struct ip_net subnet;
+	for (struct network_subnet *s = net->subnets; s < net->subnets + net->n_subnets; s++)
+		if (ip_net_same(&s->subnet, wanted) ||
+		    (ip_is_unspecified(&wanted->addr) &&
+		     s->subnet.addr.family == wanted->addr.family &&
+		     (wanted->len == 0 || wanted->len == s->subnet.len)))
+			return s;
 
-	if (ip_net_parse(text, &subnet) != 0)
-		return false;
-	s = network_find_subnet(net, &subnet.addr);
+	return nullptr;
+}
 
-	return s && ip_net_same(&s->subnet, &subnet);
+/* Return: 1 if @net has @subnet; 0 if it can be added; -ENOTSUP. */
+static int check_subnet(const struct network *net, const struct ip_net *subnet, struct err *e)
+{
+	if (find_subnet(net, subnet))
+		return 1;
+	if (subnet->addr.family == AF_INET || net->ipv6)
+		return network_update_refuse(net, "the subnet", FIXED_SUBNET, e);
+
+	return 0;
 }
 
 /* Parses the flags as `create` would, after a --subnet for each subnet of @net, in their order. */
@@ -202,39 +276,31 @@ static int parse_address_flags(const struct network *net, const struct network_i
 		strlist_add_csv(&subnets, ip_net_str(&net->subnets[i].subnet, text));
 	for (size_t i = 0; i < given->subnets.count; i++) {
 		struct ip_net subnet;
+		int r = 0;
 
-		if (has_subnet(net, given->subnets.items[i]))
-			continue;
-		if (ip_net_parse(given->subnets.items[i], &subnet) == 0 &&
-		    (subnet.addr.family == AF_INET || net->ipv6))
-			return network_update_refuse(net, "the subnet", FIXED_SUBNET, e);
-		strlist_add_csv(&subnets, given->subnets.items[i]);
+		if (ip_net_parse(given->subnets.items[i], &subnet) == 0)
+			r = check_subnet(net, &subnet, e);
+		if (r < 0)
+			return r;
+		if (r == 0)
+			strlist_add_csv(&subnets, given->subnets.items[i]);
 	}
 	ipam.subnets = subnets;
 
 	return network_parse_ipam_flags(&ipam, ret, e);
 }
 
-static int apply_addresses(struct network *net, const struct network_update *u, struct err *e)
+/* Set the gateways, ranges and auxiliary addresses that @given has, and add its other subnets. */
+static void merge_subnets(struct network *net, const struct network *given)
 {
-	const size_t n_old = net->n_subnets;
-	AUTO(network_clear) struct network given = { 0 };
-	const int r = parse_address_flags(net, &u->ipam, &given, e);
+	for (size_t i = 0; i < given->n_subnets; i++)
+		for (size_t k = 0; k < given->subnets[i].n_aux; k++)
+			remove_aux_address(net, given->subnets[i].aux[k].name);
+	for (size_t i = 0; i < given->n_subnets; i++) {
+		const struct network_subnet *from = &given->subnets[i];
+		struct network_subnet *to = find_subnet(net, &from->subnet)
+						    ?: network_add_subnet(net, &from->subnet);
 
-	if (r < 0)
-		return r;
-	for (size_t i = 0; i < u->aux_rm.count; i++)
-		remove_aux_address(net, u->aux_rm.items[i]);
-	for (size_t i = 0; i < u->ipam.aux_addresses.count; i++)
-		remove_aux_address(net, u->ipam.aux_addresses.items[i].key);
-	for (size_t i = 0; i < given.n_subnets; i++) {
-		const struct network_subnet *from = &given.subnets[i];
-		struct network_subnet *to;
-
-		if (i < n_old)
-			to = &net->subnets[i];
-		else
-			to = network_add_subnet(net, &from->subnet);
 		if (ip_is_set(&from->gateway))
 			to->gateway = from->gateway;
 		if (ip_range_is_set(from) && !ip_range_is_same(from, to)) {
@@ -245,13 +311,71 @@ static int apply_addresses(struct network *net, const struct network_update *u, 
 		for (size_t k = 0; k < from->n_aux; k++)
 			network_add_aux_address(to, from->aux[k].name, &from->aux[k].addr);
 	}
-	if (u->ipv6_given && !u->ipv6 && net->n_subnets > n_old)
+}
+
+static int apply_addresses(struct network *net, const struct network *given, bool ipv6,
+			   bool ipv6_given, struct err *e)
+{
+	const size_t n_old = net->n_subnets;
+
+	merge_subnets(net, given);
+	if (ipv6_given && !ipv6 && net->n_subnets > n_old)
 		return err_msg(e, EINVAL, "an IPv6 subnet contradicts --ipv6=false");
-	if (u->ipv6 && !net->ipv6 && net->n_subnets == n_old)
+	if (ipv6 && !net->ipv6 && net->n_subnets == n_old)
 		(void)network_add_subnet(net, &(struct ip_net){ .addr.family = AF_INET6 });
-	net->ipv6 = u->ipv6_given ? u->ipv6 : net->ipv6 || net->n_subnets > n_old;
+	net->ipv6 = ipv6_given ? ipv6 : net->ipv6 || net->n_subnets > n_old;
 
 	return 0;
+}
+
+static int apply_edits(struct network *net, const struct network_update *u, struct err *e)
+{
+	AUTO(network_clear) struct network given = { 0 };
+	int r = parse_address_flags(net, &u->ipam, &given, e);
+
+	if (r < 0)
+		return r;
+	if (u->internal_given)
+		net->internal = u->internal;
+	for (size_t i = 0; i < u->labels_rm.count; i++)
+		network_pairs_remove(&net->labels, u->labels_rm.items[i]);
+	for (size_t i = 0; i < u->labels.count; i++)
+		network_pairs_set(&net->labels, u->labels.items[i].key, u->labels.items[i].value);
+	for (size_t i = 0; i < u->aux_rm.count; i++)
+		remove_aux_address(net, u->aux_rm.items[i]);
+	r = apply_addresses(net, &given, u->ipv6, u->ipv6_given, e);
+	if (r < 0)
+		return r;
+
+	return apply_options(net, u, e);
+}
+
+static int apply_whole(struct network *net, const struct network_update *u, struct err *e)
+{
+	AUTO(network_pairs_clear) struct network_pairs aux = { 0 };
+	const struct network *whole = u->whole;
+	int r = check_kind_unchanged(net, whole, e);
+
+	for (size_t i = 0; r >= 0 && i < whole->n_subnets; i++)
+		r = check_subnet(net, &whole->subnets[i].subnet, e);
+	if (r < 0)
+		return r;
+	net->internal = whole->internal;
+	net->ipv4 = whole->ipv4;
+	network_pairs_clear(&net->labels);
+	for (size_t i = 0; i < whole->labels.count; i++)
+		network_pairs_add(&net->labels, whole->labels.items[i].key,
+				  whole->labels.items[i].value);
+	list_aux_addresses(net, &aux);
+	for (size_t i = 0; i < aux.count; i++)
+		if (!word_in_list(" " NETWORK_AUX_ROUTER4 " " NETWORK_AUX_ROUTER6 " ",
+				  aux.items[i].key))
+			remove_aux_address(net, aux.items[i].key);
+	r = apply_addresses(net, whole, whole->ipv6, u->ipv6_given, e);
+	if (r < 0)
+		return r;
+
+	return replace_options(net, whole, e);
 }
 
 int network_update_apply(const struct network *old, const struct network_update *u,
@@ -261,16 +385,10 @@ int network_update_apply(const struct network *old, const struct network_update 
 	int r;
 
 	network_copy(old, &net);
-	if (u->internal_given)
-		net.internal = u->internal;
-	for (size_t i = 0; i < u->labels_rm.count; i++)
-		network_pairs_remove(&net.labels, u->labels_rm.items[i]);
-	for (size_t i = 0; i < u->labels.count; i++)
-		network_pairs_set(&net.labels, u->labels.items[i].key, u->labels.items[i].value);
-	r = apply_addresses(&net, u, e);
-	if (r < 0)
-		return r;
-	r = apply_options(&net, u, e);
+	if (u->whole)
+		r = apply_whole(&net, u, e);
+	else
+		r = apply_edits(&net, u, e);
 	if (r == 0)
 		r = allow_options_require_tunnel_dns(&net, old, e);
 	if (r < 0)
@@ -297,6 +415,8 @@ static bool has_option_key(const struct network_pairs *pairs, const struct netwo
 bool network_update_names(const struct network_update *u, const struct network *net,
 			  enum network_change_kind kind, const char *name)
 {
+	if (u->whole)
+		return true;
 	if (kind == CHANGE_INTERNAL)
 		return u->internal_given;
 	if (kind == CHANGE_AUX_ADDRESS)
@@ -308,15 +428,6 @@ bool network_update_names(const struct network_update *u, const struct network *
 	return has_option_key(&u->options, net, name) ||
 	       has_option_key(&u->list_entries_add, net, name) ||
 	       has_option_key(&u->list_entries_rm, net, name);
-}
-
-static void list_aux_addresses(const struct network *net, struct network_pairs *ret)
-{
-	char text[IP_STRLEN];
-
-	for (const struct network_subnet *s = net->subnets; s < net->subnets + net->n_subnets; s++)
-		for (size_t i = 0; i < s->n_aux; i++)
-			network_pairs_add(ret, s->aux[i].name, ip_str(&s->aux[i].addr, text));
 }
 
 static void add_absent(struct strlist *list, const char *what, const char *name)
@@ -499,21 +610,6 @@ static int compare_subnets(const struct network *old, const struct network *new,
 	return compare_aux_addresses(old, new, c, e);
 }
 
-static int check_kind_unchanged(const struct network *old, const struct network *new, struct err *e)
-{
-	if (strcmp(old->driver, new->driver) != 0)
-		return network_update_refuse(old, "the driver",
-					     "the containers' interfaces were created by it", e);
-	if (old->scope != new->scope)
-		return network_update_refuse(old, "the scope",
-					     "it decides who allocates the addresses", e);
-	if (old->has_dns != new->has_dns)
-		return network_update_refuse(old, "--dns", "it is in the containers' resolv.conf",
-					     e);
-
-	return 0;
-}
-
 /* Refuses a change to IPv6 with too small an MTU.  A network that has both still accepts a label. */
 static int check_ipv6_mtu(const struct network *old, const struct network *net, struct err *e)
 {
@@ -554,4 +650,53 @@ int network_update_compare(const struct network *old, const struct network *new,
 	c = (struct network_changes){ 0 };
 
 	return 0;
+}
+
+/* ---- what a change opens ----------------------------------------------------- */
+
+/* Whether the list @key, "egress" or "ingress", of @to may allow more than that of @from. */
+static bool widens_list(const struct driver_options *from, const struct driver_options *to,
+			const char *key)
+{
+	AUTO_JSON json_t *old = json_object(), *new = json_object(), *tightened = nullptr;
+
+	allow_options_to_conf(from, old);
+	allow_options_to_conf(to, new);
+	tightened = json_deep_copy(new);
+	firewall_keys_tighten_lists(tightened, old);
+
+	return json_object_get(tightened, key) &&
+	       !json_equal(json_object_get(tightened, key), json_object_get(new, key));
+}
+
+bool network_change_can_open(const struct network_change *change, const struct network *old,
+			     const struct network *new)
+{
+	const struct driver_options from = driver_options_get(old), to = driver_options_get(new);
+	const bool is_set = change->new_value;
+	const struct {
+		const char *option;
+		bool opens;
+	} rules[] = {
+		{ OPTION_ALLOW_EGRESS, widens_list(&from, &to, "egress") },
+		{ OPTION_ALLOW_INGRESS, widens_list(&from, &to, "ingress") },
+		{ OPTION_ALLOW_MODE, to.allow_lists_audit_only && !from.allow_lists_audit_only &&
+					     (from.egress_allow_list || from.ingress_allow_list) },
+		{ "icc", to.icc && !from.icc },
+		{ DRIVER_OPTION_ICC_EXCEPT, is_set && !from.icc },
+		{ "ip-masq", to.masquerade && !from.masquerade },
+		{ DRIVER_OPTION_BLOCK_TCP,
+		  from.block_unpublished_tcp && !to.block_unpublished_tcp },
+		{ DRIVER_OPTION_BLOCK_ROUTED, change->old_value },
+		{ "host_binding_ipv4", change->old_value },
+		{ "relay", !is_same_value(to.port_relay, "off") },
+		{ "host-access", is_set },
+		{ "host-access-forward", to.host_access_forward && !from.host_access_forward },
+	};
+
+	for (size_t i = 0; change->kind == CHANGE_OPTION && i < ARRAY_SIZE(rules); i++)
+		if (driver_option_is_alias(new, change->name, rules[i].option))
+			return rules[i].opens;
+
+	return change->kind == CHANGE_SUBNET || (change->kind == CHANGE_INTERNAL && !new->internal);
 }

@@ -31,6 +31,11 @@ struct network_update {
 	struct network_ipam ipam; /* a range that is the whole subnet removes the range */
 	bool internal, internal_given;
 	bool ipv6, ipv6_given;
+	/*
+	 * Borrowed; or NULL.  The settings of a whole command line of `create`, in place of the other members
+	 * but @ipv6_given.  What it omits returns to its default, except what heddle may have chosen.
+	 */
+	const struct network *whole;
 };
 
 void network_update_clear(struct network_update *u);
@@ -81,6 +86,10 @@ void network_changes_add_missing(struct network_changes *c, const struct network
 /* Whether @u names a setting of @net.  @kind: CHANGE_INTERNAL, _OPTION or _AUX_ADDRESS. */
 bool network_update_names(const struct network_update *u, const struct network *net,
 			  enum network_change_kind kind, const char *name);
+
+/* Whether @change, one of those from @old to @new, can permit a connection that was impossible. */
+bool network_change_can_open(const struct network_change *change, const struct network *old,
+			     const struct network *new);
 
 /* Return: "option", "label", "internal", "subnet", "ip-range" or "aux-address". */
 const char *network_change_kind_str(enum network_change_kind kind);

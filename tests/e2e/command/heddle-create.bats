@@ -564,7 +564,7 @@ beside_docker() {
 
 @test "--json and --help" {
 	create --json n && assert_ok
-	assert_json '. == {Id: "1b16b1df538ba12dc3f97edbb85caa7050d46c148134290feba80f8236c83db9"}'
+	assert_json '.Id == "1b16b1df538ba12dc3f97edbb85caa7050d46c148134290feba80f8236c83db9" and .changes == [{setting: "network", from: null, to: "n"}]'
 	run_heddle --json network rm n && assert_ok
 	assert_json '. == ["n"]'
 	create --help && assert_ok

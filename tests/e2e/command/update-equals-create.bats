@@ -214,6 +214,129 @@ add_lan() {
 	network inspect web
 }
 
+# ---- create --update ------------------------------------------------------------------
+
+attach_two() { for name in c1 c2; do heddle a attach --network web $name >/dev/null; done; }
+detach_two() { for name in c1 c2; do heddle a detach $name >/dev/null; done; }
+
+# Whether c1 reaches its neighbour, its host and another host.
+reachability() {
+	local address
+	for address in "$(heddle a ps --format '{{.Name}} {{.Addresses}}' | sed -n 's,^c2 \([0-9.]*\).*,\1,p')" 10.60.0.1 "$(host_ip b)"; do
+		if in_container a c1 ping -c 1 -W 1 "$address" >/dev/null 2>&1; then echo yes; else echo no; fi
+	done
+}
+
+stored() { on_host a sh -c 'stat -c "%i %z" "$0" && cat "$0"' "$(heddle a network inspect -f '{{.File}}' web)"; }
+
+# converge_seed DRIVER SEED: a line A, and then a line B with --update, of which every fourth has other fixed flags
+converge_seed() {
+	local first final change a flag staying=() before dry real updated probe=:
+	echo "seed $2"
+	RANDOM=$2
+	choose_flags "$1"
+	a=("${first[@]}")
+	((RANDOM % 4)) || choose_flags "$1"
+	create_directly "${a[@]}" || { remove_networks; return; }
+	[[ $1 != bridge || ${a[*]} == *inhibit* ]] || { probe=reachability; attach_two; }
+	before=$(stored)
+	dry=$(heddle a network create --update --json --dry-run "${final[@]}" web | jq -c .changes)
+	[[ $(stored) == "$before" ]]
+	echo "to ${final[*]}"
+	real=$(heddle a network create --update --json "${final[@]}" web | jq -c .changes)
+	[[ $real == "$dry" ]] || fail "the dry run has $dry, and the real one $real"
+	if [[ $real ]]; then
+		before=$(stored)
+		network create --update --dry-run --exit-code "${final[@]}" web
+		heddle a network create --update --json "${final[@]}" web | jq_true '.changes == []'
+		updated=$(conflist; $probe)
+	fi
+	[[ $(stored) == "$before" ]]
+	[[ $probe == : ]] || detach_two
+	remove_networks
+	[[ $real ]] || return 0
+	for flag in "${a[@]}"; do
+		case $flag in --ip-range=* | --ipv6 | --subnet=fd60*) [[ ${final[*]} == *"${flag%%=10.*}"* ]] || staying+=("$flag") ;; esac
+	done
+	network create "${final[@]}" "${staying[@]}" web
+	[[ $probe == : ]] || attach_two
+	diff <(conflist; $probe) <(echo "$updated") || fail "the updated network (>) differs from a new one (<)"
+	compared=$((compared + 1))
+	[[ $probe == : ]] || detach_two
+	remove_networks
+}
+
+# converge DRIVER SEED…
+converge() {
+	local seed compared=0
+	for seed in ${SEEDS:-${*:2}}; do converge_seed "$1" "$seed"; done
+	echo "$compared pairs of $1 compared"
+	((compared > 0)) || fail "no seed gives valid settings"
+}
+
+converge_setup() {
+	cluster_start a
+	host_start b
+	container_new a c1
+	container_new a c2
+}
+
+@test "create --update makes a network equal to a new one, or changes nothing" {
+	converge_setup
+	converge bridge {1..8}
+	converge overlay {1..4}
+	add_lan
+	converge macvlan {1..4}
+}
+
+@test "an unchanged create --update finishes one that has only saved the file" {
+	local line=(--update --subnet 10.60.0.0/24 web) file
+	converge_setup
+	network create -o icc=false "${line[@]}"
+	file=$(heddle a network inspect -f '{{.File}}' web)
+	on_host a cp "$file" /run/closed
+	network create "${line[@]}"
+	attach_two
+	[[ $(reachability | xargs) == 'yes yes yes' ]]
+	on_host a cp /run/closed "$file"
+	run network create --dry-run --exit-code -o icc=false "${line[@]}"
+	[[ $status == 2 && $output == *'would repair'* ]] || fail "$output"
+	network create -o icc=false "${line[@]}"
+	[[ $(reachability | xargs) == 'no yes yes' ]]
+}
+
+@test "create --update ends audit mode, says what it opens, keeps what may have been chosen, and takes only its own networks" {
+	local line=(--allow-egress "192.0.2.1,192.0.2.2") id
+	host_start a
+	run heddle a network create --update --dry-run --exit-code web
+	[[ $status == 2 && $output == 'would change network: unset -> web' ]] || fail "$output"
+	network create --update "${line[@]}" -o allow-mode=audit -o icc=false "$BRIDGE.name=br-web" --ipv6 web
+	opens() { heddle a network create --update --json "$@" web | jq -r '[.changes[] | "\(.name // .setting)=\(.opens)"] | sort | join(" ")'; }
+	[[ $(opens "${line[@]}") == 'allow-mode=false icc=true' ]]
+	[[ $(opens --allow-egress 192.0.2.1 --internal) == 'allow-egress=false internal=false' ]]
+	[[ $(opens "${line[@]}" --internal --subnet 0.0.0.0/20) == 'allow-egress=true' ]]
+	[[ $(network create --update web) == *'internal: true -> false (live), which can open traffic'* ]]
+	heddle a network inspect web | jq_true '.[0] | .EnableIPv6 and .Options == {"com.docker.network.bridge.name": "br-web"}'
+	fails_with 'cannot change the subnet' network create --update --subnet 10.61.0.0/24 web
+	fails_with 'cannot change the address families' network create --update --ipv6=false web
+	fails_with 'cannot change the driver' network create --update --driver macvlan web
+
+	id=$(heddle a network inspect -f '{{.Id}}' web)
+	network create --update --internal "${id:0:12}"
+	[[ $(heddle a network inspect -f '{{.Internal}}' web) == false ]]
+	on_host a sed -i 's/"creator": "heddle"/"creator": "docker"/' "$(heddle a network inspect -f '{{.File}}' web)"
+	fails_with 'Docker created it' network create --update web
+}
+
+# bats test_tags=slow,soak
+@test "create --update converges for fifty more seeds of each driver" {
+	converge_setup
+	converge bridge {101..150}
+	converge overlay {101..150}
+	add_lan
+	converge macvlan {101..150}
+}
+
 # bats test_tags=slow,soak
 @test "the same for fifty more seeds of each driver, and as many with a template" {
 	cluster_start a

@@ -82,6 +82,7 @@ NO_FACTOR = {
     "--dns-servers": "sets the driver option of that name",
     "--dns": "the default, except on a macvlan, whose containers cannot reach the host's name server",
     "--scope": "swarm is kind=overlay, and global makes an ordinary local network on each node",
+    "--update": "gives the network that the line would create",
     "--attachable": "has no effect",
     "--label": "has no effect on traffic",
     "--force": "only skips a check of the subnet",

@@ -6,8 +6,8 @@ heddle-service - load-balance connections across the containers of a cluster
 
 # SYNOPSIS
 
-*heddle service create* *--network* _NETWORK_ [_OPTIONS_] _SERVICE_ [*--* _COMMAND_]++
-*heddle service create* *--network* _NETWORK_ [_OPTIONS_] *--name* _NAME_ _IMAGE_ [_ARG_...]++
+*heddle service create* [_OPTIONS_] _SERVICE_ [*--* _COMMAND_]++
+*heddle service create* [_OPTIONS_] *--name* _NAME_ _IMAGE_ [_ARG_...]++
 *heddle service scale* [_OPTIONS_] _SERVICE_=_REPLICAS_... [*--* _COMMAND_]++
 *heddle service ls* [_OPTIONS_]++
 *heddle service ps* [_OPTIONS_] _SERVICE_...++
@@ -53,15 +53,24 @@ status is 1, but the service exists.
 	With _IMAGE_, these are passed on as the engine's *--cpus*, *--memory* and *--label*.
 
 *--network* _NETWORK_
-	The overlay network of the service and its tasks, by name or ID. Required. It must not have *--disable-dns*.
+	The overlay network of the service and its tasks, by name or ID. It must not have *--disable-dns*.
 	With _COMMAND_ or _IMAGE_, repeat the option to connect the tasks to further networks. On a further overlay, the service's name resolves to
 	the tasks that may serve, unless a service or container on any of the client's networks has that name. There is no VIP, so a proxy
 	must resolve the name again. Podman gives a task the name as an ordinary alias on all its networks, which follows draining but not health.
+
+	Without this option, the service gets an overlay of its own, _SERVICE_\_default, with the label *heddle.service=*_SERVICE_. *service rm* removes it
+	once no container uses it, on the last host that has tasks. A network of that name without the label is neither used nor removed.
 
 *--update*
 	If the service exists, make its ports, health check, labels, *--affinity* and *--prefer-local* equal to this command line. Ports that
 	heddle has assigned stay. With _COMMAND_ or _IMAGE_, also update this host's tasks,
 	as *service update --this-host* does; the image is pulled as with *--image*, and *--order* applies. Without *--replicas*, their number stays.
+
+	If two hosts have created the service at once on one network, the newer one is removed. While a host's saved command still belongs to it,
+	it only loses its ports, until that host has run the line too.
+
+*-n*, *--dry-run*, *--exit-code*
+	See CHANGES.
 
 *-p*, *--publish* _PORT_
 	Publish a port on every host of the cluster and forward it to the tasks: _8080:80_, _8080:80/udp_ or _8000-8002:80-82_. If you give
@@ -223,6 +232,19 @@ that it has left out. Each line begins with _TASK_@_HOST_. Lines of different ta
 
 A service's name, network and VIPs cannot be changed.
 
+# CHANGES
+
+*service update* and *service create --update* print their changes on stderr. With *--json*, they and *service create* print an object with _Id_, _service_,
+_dryRun_ and _changes_, which is as in *heddle-network-update*(8). The setting *tasks* counts this host's *running*, *outdated* and *stopped* tasks.
+The setting *command* says only that the saved command changes.
+
+*-n*, *--dry-run*
+	Print the changes on stdout, and change nothing. An image that would be pulled is only named, in _wouldPull_ with *--json*, so
+	the tasks that it would replace are not counted. Not with *--all-hosts*.
+
+*--exit-code*
+	With *--dry-run*, exit with 2 if something would change.
+
 # ROLLING UPDATE
 
 *service update* with *--image*, *--force* or _COMMAND_ replaces the tasks that heddle started on this host.
@@ -240,7 +262,7 @@ or if its predecessor still exists. Any other failed task is kept, because it ma
 The saved command changes when the first task has been replaced. Stopped tasks are replaced too, and are kept until then. heddle removes no volume.
 
 After a failure or an interruption, run the command again to continue, or with the previous image or _COMMAND_ to roll back. Tasks that already run
-_COMMAND_, and the image that its tag names now, are not replaced without *--force*.
+_COMMAND_, with the image that its tag names now and the present contents of each *--env-file*, are not replaced without *--force*.
 
 *--image* _IMAGE_
 	Replace the image in the saved command, and print the old and the new one, except with *--json*. The command's options, arguments and directory stay.
@@ -255,7 +277,7 @@ _COMMAND_, and the image that its tag names now, are not replaced without *--for
 	saved command changes.
 
 *--force*
-	Replace all tasks that heddle started on this host, as after an *--env-file* has changed. Without _COMMAND_,
+	Replace all tasks that heddle started on this host. Without _COMMAND_,
 	the saved command runs, in its saved directory. heddle pulls only what the command would pull.
 
 *--order* *start-first*|*stop-first*

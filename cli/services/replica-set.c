@@ -6,9 +6,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sha256.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <unistd.h>
 
@@ -141,6 +144,8 @@ void replica_set_clear(struct replica_set *set)
 	free(set->path);
 	json_decref(set->stored_json);
 	free(set->current_directory);
+	free(set->missing_env_file);
+	json_decref(set->new_env);
 	replica_lists_clear(&set->tasks);
 	json_decref(set->up_to_date_tasks);
 	json_decref(set->outdated_running_tasks);
@@ -170,9 +175,63 @@ static int write_file(const struct replica_set *set, struct err *e)
 	return 0;
 }
 
+/* Return: whether the command has env files.  One that is no readable regular file, such as a pipe, counts as empty. */
+static bool hash_env_files(struct replica_set *set, char digest[SHA256_DIGEST_STRING_LENGTH])
+{
+	AUTO_JSON json_t *files = replica_list_env_files(set->service.command);
+	SHA2_CTX all;
+
+	SHA256Init(&all);
+	for (size_t i = 0; i < json_array_size(files); i++) {
+		const char *file = replica_name_at(files, i), *dir = set->service.working_dir;
+		const bool is_in_dir = *file != '/' && dir && access(dir, X_OK) == 0;
+		AUTO_FREE char *path = is_in_dir ? xasprintf("%s/%s", dir, file) : xstrdup(file);
+		char one[SHA256_DIGEST_STRING_LENGTH] = "";
+		struct stat st = { 0 };
+
+		if (stat(path, &st) < 0 && errno == ENOENT && !set->missing_env_file)
+			set->missing_env_file = xstrdup(path);
+		if (S_ISREG(st.st_mode))
+			(void)SHA256File(path, one);
+		SHA256Update(&all, (const uint8_t *)one, sizeof(one));
+	}
+	SHA256End(&all, digest);
+
+	return json_array_size(files) > 0;
+}
+
+/*
+ * Let the label of a task tell which env files it has.  The first that heddle sees add nothing to it, so
+ * tasks without a stored digest count as current.  The salt keeps the label from confirming a guessed secret.
+ */
+static int tag_env_files(struct replica_set *set, struct err *e)
+{
+	const json_t *env = json_object_get(set->stored_json, "env");
+	char digest[SHA256_DIGEST_STRING_LENGTH], salt[SHA256_DIGEST_STRING_LENGTH];
+	uint8_t random[16];
+
+	if (!hash_env_files(set, digest))
+		return 0;
+	if (env && strcmp(json_text(env, "first"), digest) != 0) {
+		AUTO_FREE char *text = xasprintf("%s%s", json_text(env, "salt"), digest);
+
+		SHA256Data((const uint8_t *)text, strlen(text), set->service.env_tag);
+	}
+	if (env || set->missing_env_file)
+		return 0;
+	if (getrandom(random, sizeof(random), 0) != sizeof(random))
+		return err_sys(e, errno, "get random bytes");
+	set->new_env = json_pack("{s:s, s:s}", "first", digest, "salt",
+				 SHA256Data(random, sizeof(random), salt));
+
+	return 0;
+}
+
 int replica_set_use_command(struct replica_set *set, const json_t *service, const json_t *command,
 			    struct err *e)
 {
+	int r;
+
 	set->service.name = json_text(service, "name");
 	set->service.network = json_text(service, "network");
 	if (command) {
@@ -181,8 +240,11 @@ int replica_set_use_command(struct replica_set *set, const json_t *service, cons
 		set->service.command = command;
 		set->service.working_dir = set->current_directory;
 	}
+	r = replica_check_names(&set->service, e);
+	if (r < 0)
+		return r;
 
-	return replica_check_names(&set->service, e);
+	return tag_env_files(set, e);
 }
 
 int replica_set_store_command(struct replica_set *set, const char *id, struct err *e)
@@ -191,6 +253,7 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 	const char *network = s->network, *stored_network = json_text(set->stored_json, "network");
 	AUTO_FREE char *old_path = NULL;
 	int r = cni_validate_id(id, "the service's ID", CNI_E_CONFIG, e);
+	bool is_saved;
 	json_t *doc;
 
 	if (r < 0)
@@ -198,8 +261,9 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 	if (cni_validate_id(stored_network, "the stored network", CNI_E_CONFIG, NULL) < 0)
 		stored_network = network;
 	/* A directory that is unknown, or not UTF-8, is stored as null. */
-	doc = json_pack("{s:s, s:s, s:O, s:o?}", "service", s->name, "network", stored_network,
-			"command", s->command, "directory", json_string(s->working_dir));
+	doc = json_pack("{s:s, s:s, s:O, s:o?, s:O*}", "service", s->name, "network",
+			stored_network, "command", s->command, "directory",
+			json_string(s->working_dir), "env", set->new_env);
 	if (!doc)
 		return err_msg(e, EINVAL, "cannot store the command: a name is not UTF-8");
 	(void)json_object_update_missing(doc, set->stored_json);
@@ -207,11 +271,13 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 		(void)json_object_set_new(doc, "names", json_array());
 	old_path = set->path;
 	set->path = xasprintf("%s/services/%s.json", set->host_conf->state_dir, id);
+	is_saved = old_path && strcmp(old_path, set->path) == 0 &&
+		   json_equal(doc, set->stored_json);
 	json_decref(set->stored_json);
 	set->stored_json = doc;
 	r = read_service(set, e);
 	set->service.network = network;
-	if (r == 0)
+	if (r == 0 && !is_saved)
 		r = write_file(set, e);
 	/* That file belonged to an earlier service with this name. */
 	if (r == 0 && old_path && strcmp(old_path, set->path) != 0)

@@ -13,6 +13,7 @@
  * directory	where the command was given; absent up to 2.4.0
  * names	the containers that heddle has started under a command's --name; absent up to 2.4.0
  * engines	after a change of the engine: a "command" and "directory" for each that may have tasks
+ * env		"first": the digest of the env files when heddle first saw them; "salt": random; absent up to 3.0.0
  * scale	the number of tasks that was last asked for; absent before 2.2.0
  * update	exists while a rolling update is unfinished:
  *   replicas	the number of tasks to end with
@@ -41,11 +42,14 @@ struct replica_set {
 	/* borrows from @stored_json, until replica_set_use_command() */
 	struct replica_service service;
 	char *current_directory;
+	json_t *new_env;	/* the "env" that the file lacks; or NULL */
+	char *missing_env_file; /* one that does not exist; or NULL */
 	/* From replica_engine_list(). */
 	struct replica_lists tasks;
 	/* the tasks, running or not, with @service's command and network */
 	json_t *up_to_date_tasks;
 	json_t *outdated_running_tasks; /* the other running ones */
+	bool would_pull;		/* a dry run has left out a pull */
 	bool keeps_image;		/* replica_engine_follow_tag() has not asked a registry */
 };
 

@@ -68,14 +68,16 @@ static int try_removal(struct deferred_op *op, struct err *e)
 		return -EAGAIN;
 	while (winner && !is_duplicate(s, winner))
 		winner = winner->next;
-	/* The winner's network may not have arrived yet. */
-	if (!winner)
+	/* The winner's network may not have arrived yet, nor the move of a saved command. */
+	if (!winner || saved_commands_have_id(s))
 		return -EAGAIN;
 	s->needs_task_reload = true;
 	tasks_reload_from_gossip(s);
 	service_mark_dirty(s);
 	hosts = task_summary_list_hosts(s);
-	if (s->n_tasks > 0 || json_array_size(hosts) > 0)
+	/* On one network the winner has the same tasks, once `service create` has moved their command. */
+	if (!network_id_equal(&s->def.network, &winner->def.network) &&
+	    (s->n_tasks > 0 || json_array_size(hosts) > 0))
 		return 0;
 	r = definitions_remove(cluster_definitions(svcs->cluster), &s->id,
 			       cluster_now_ms(svcs->cluster), e);

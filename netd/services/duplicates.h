@@ -3,7 +3,8 @@
  * duplicates - remove a service that this node has created while another created the same one
  *
  * Of two services with equal settings, the one on a duplicate network goes, or else the newer one.
- * It stays if any node has a task or a saved command.  See also netd/networks/duplicates.h.
+ * It stays while a saved command has its ID, and on a duplicate network if it has a task.
+ *  See also netd/networks/duplicates.h.
  */
 #ifndef NETD_SERVICES_DUPLICATES_H
 #define NETD_SERVICES_DUPLICATES_H

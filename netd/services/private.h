@@ -43,7 +43,7 @@
 #include "netd/model/service-def.h"
 #include "netd/node/daemon-context.h"
 #include "netd/loop/deferred-call.h"
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 #include "netd/cluster/cluster.h"
 #include "netd/networks/networks.h"
 #include "overlay/rows/endpoint-row.h"
@@ -262,6 +262,9 @@ void health_stop_task_checks(struct task *t);
 void saved_commands_handle_report(void *ctx, struct control_call *call, const struct jnode *params);
 /* Whether a node has a command for @s, or for another existing service with its name. */
 bool saved_commands_exist(const struct service *s, const struct node_id *node);
+
+/* Whether any node has saved a command under the ID of @s, so that its tasks would be leftovers without @s. */
+bool saved_commands_have_id(const struct service *s);
 /* Whether heddle has started the container with this own @name for a removed namesake of @s. */
 bool saved_commands_is_leftover(const struct service *s, const struct node_id *node,
 				const char *name);

@@ -186,6 +186,23 @@ bool saved_commands_exist(const struct service *s, const struct node_id *node)
 	return find_command(s, node, &value) && service_find_by_id(s->svcs, &value.service);
 }
 
+bool saved_commands_have_id(const struct service *s)
+{
+	const struct members *members = gossip_members(cluster_gossip(s->svcs->cluster));
+	struct command_value value;
+
+	for (uint32_t i = 0; i < members_slot_count(members); i++) {
+		const struct member *m = members_at(members, i);
+
+		if (m->profile && m->state != MEMBER_LEFT &&
+		    find_command(s, &m->profile->id, &value) &&
+		    definition_id_equal(&value.service, &s->id))
+			return true;
+	}
+
+	return false;
+}
+
 bool saved_commands_is_leftover(const struct service *s, const struct node_id *node,
 				const char *name)
 {

@@ -76,15 +76,10 @@ with_podman() {
 	program podman "$PODMAN5_PATH/podman"
 }
 
-@test "without an engine or a network nothing is created, and the errors lead on" {
-	run create --name shop bb
-	[[ $status == 125 && $output =~ run\ (heddle\ network\ create.*)NETWORK ]]
-	typed "${BASH_REMATCH[1]}web"
-	heddle a network create --driver overlay back
-	heddle a network create here
-	run create --name shop bb
-	[[ $status == 125 && ${lines[0]} =~ the\ overlays\ are\ (web,\ back|back,\ web)$ ]]
-
+@test "without an engine nothing is created, and the errors lead on" {
+	fails_with 'neither docker nor podman' create --name shop bb
+	not heddle a network inspect shop_default
+	heddle a network create --driver overlay web
 	run create --network web --name=shop -p 8080:80 bb 'a b'
 	[[ $status == 125 && ${lines[0]} == *'neither docker nor podman'* ]]
 	[[ ${lines[1]} == "  heddle service create --network web -p 8080:80 shop -- podman run bb 'a b'" ]]

@@ -36,3 +36,18 @@ listed_are() { [[ $(netd_ask "$1" "$2.list" | jq -r '(.networks // .services)[] 
 	heddle a network rm back
 	listed_are a network 'first unlike unlike web'
 }
+
+@test "a duplicate on the same network goes although it has tasks" {
+	local host
+	services_start a b
+	for host in a b; do
+		heddle $host service create --network web "own-$host"
+		container_attach $host "task-$host" --network web:alias=shop
+	done
+	cut a
+	for host in a b; do heddle $host service create --network web -p 8080:80 shop; done
+	joined
+	for host in a b; do wait_for 60 listed_are $host service 'own-a own-b shop'; done
+	has_both_tasks() { [[ $(heddle b service ps --quiet shop | wc -l) == 2 ]]; }
+	wait_for has_both_tasks
+}

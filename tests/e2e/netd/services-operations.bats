@@ -30,7 +30,8 @@ conflicts_are() { [[ $(conflicts "$1" "$2") == "$3" ]]; }
 	began=$SECONDS
 	after_a_second() { ((SECONDS > began + 1)); }
 	wait_for after_a_second
-	younger=$(heddle b service create --network web -p 8080:80 hello)
+	# With equal settings, netd would remove it.
+	younger=$(heddle b service create --network web -p 8080:80 --label by=b hello)
 	at=$(vip a hello) lost=$(vip b hello)
 	asks_all a/t1 <<<"a - $at 80"
 	asks_all b/t2 <<<"b - $lost 80"

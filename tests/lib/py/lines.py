@@ -161,7 +161,7 @@ node settle a
 node settle --dry-run --frob
 service create
 service create --network n
-service create a
+service create --exit-code a
 service create --network a --network b s
 service create --network a s t
 service create --network a --replicas 2 s
@@ -178,7 +178,7 @@ service create --health-cmd true s
 service create --name a
 service create --network n --name=a
 service create --network n --name a --
-service create --name=a s -p frob
+service create --network n --name=a s -p frob
 service create --network n s --name a
 service create --network n s --name a -- docker run x
 service create --network n --name a -- node npm run x

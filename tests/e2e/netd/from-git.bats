@@ -1,0 +1,182 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A cluster whose hosts run the same `create --update` lines again and again.  The engine is a script that keeps its containers as files.
+#
+# covers: cli/services/{own-overlay,service-changes}.* cli/print/changes.* docs/from-git.md tests/stored/service-command-2.json
+
+# shellcheck disable=SC2016,SC2154 # scripts of other shells; bats sets output
+load ../../lib/cluster
+load service-clients
+
+setup() { hosts_setup; }
+teardown() { hosts_teardown; }
+
+# engine_start HOST…: /run/engine has no image, and its tasks are healthy
+engine_start() {
+	local host
+	for host; do
+		on_host "$host" mkdir /run/tasks
+		on_host "$host" install /dev/stdin /run/engine <<-'END'
+			#!/bin/bash
+			cd /run/tasks || exit
+			shopt -s nullglob
+			case "$1 $2" in
+			run*) printf '%s\n' "$@" >"$4" ;;
+			ps*) for task in *; do [[ $8 != label=* ]] || grep -qxF -- "${8#label=}" "$task" && echo "$task running"; done ;;
+			rm*) rm "${@:3}" ;;
+			'image inspect') exit 1 ;;
+			pull*) touch /run/pulled ;;
+			esac
+			exit 0
+		END
+	done
+}
+
+deploy() { heddle "$1" service create --update --detach "${@:2}" shop -- /run/engine run --env-file /run/env image; }
+changes() { jq -r '[.changes[] | [.setting, .name // empty, .from, .to] | map(tostring) | join(" ")] | join(", ")'; }
+listed_are() { [[ $(netd_ask "$1" "$2.list" | jq -r '(.networks // .services)[] | select(.removed | not).name' | sort | xargs) == "$3" ]]; }
+has_port() { [[ $(heddle "$1" service ls) == *:$2* ]]; }
+owners_are() { netd_ask "$1" service.list | jq_true "[.services[] | select(.ownsCommands)] | length == $2"; }
+
+@test "a service's dry run changes nothing, and equals the real run" {
+	local line dry
+	services_start a
+	for line in 'create --update --network web -p 8080:80 -l a=b' 'create --update --network web -p 81 --affinity --health-tcp 80' 'update --publish-add 8081:80 --label-add c=d'; do
+		read -ra line <<<"$line"
+		run heddle a service "${line[@]}" --dry-run --exit-code shop
+		[[ $status == 2 && $output == 'would change '* ]] || fail "$output"
+		dry=$(heddle a service "${line[@]}" --dry-run --json shop | changes)
+		[[ $(heddle a service "${line[@]}" --json shop | changes) == "$dry" ]]
+		heddle a service "${line[@]}" --dry-run --exit-code shop
+	done
+	[[ $dry == 'port 8081/tcp null target=80,mode=ingress, label c null d' ]]
+	fails_with 'already in use' heddle a service create --dry-run --network web -p 8081:80 other
+}
+
+@test "a changed env file makes tasks outdated, except those from before its first digest" {
+	services_start a
+	engine_start a
+	on_host a sh -c 'echo PASSWORD=first >/run/env'
+	deploy a --network web --dry-run --json | jq_true '.wouldPull == "image"'
+	on_host a test ! -e /run/pulled
+	deploy a --network web
+	deploy a --network web --dry-run --exit-code
+	on_host a sh -c 'cp "$0" /var/lib/heddle/services/*.json' "$TOP_DIR/tests/stored/service-command-2.json"
+	deploy a --network web --dry-run --exit-code
+
+	on_host a sh -c 'echo PASSWORD=second >/run/env'
+	[[ $(deploy a --network web --dry-run --json | changes) == 'tasks outdated 1 0' ]]
+	heddle a service scale --detach shop=2
+	[[ $(deploy a --network web --dry-run --json | changes) == 'tasks outdated 1 0' ]]
+	heddle a service scale --detach shop=1
+	deploy a --network web --dry-run --exit-code
+	on_host a rm /run/env
+	fails_with 'its env file /run/env does not exist' deploy a --network web
+
+	heddle a service rm shop
+	on_host a sh -c 'echo PASSWORD=first >/run/env'
+	deploy a --network web
+	on_host a sh -c 'cd /var/lib/heddle/services && file=$(ls) && old=$(jq "del(.env)" "$file") && echo "$old" >"$file"; echo PASSWORD=second >/run/env'
+	deploy a --network web --dry-run --exit-code
+}
+
+@test "a duplicate with saved commands loses its port at once, and goes when its host has run the line" {
+	local host
+	services_start a b
+	engine_start a b
+	for host in a b; do heddle $host service create --network web "own-$host"; done
+	cut a
+	for host in a b; do deploy $host --network web -p 8080:80 --replicas 0; done
+	joined
+	for host in a b; do wait_for owners_are $host 2; done
+	# The step of NEWS.md
+	[[ $(heddle a service ls --format '{{.Name}}' | sort | uniq -d) == shop ]]
+	heddle a service create --update --network web -p 8081:80 shop
+	wait_for not has_port b 8080
+	wait_for has_port b 8081
+	listed_are a service 'own-a own-b shop shop'
+	deploy a --network web
+	deploy b --network web
+	wait_for owners_are a 1
+	deploy a --network web --replicas 0
+	for host in a b; do wait_for listed_are $host service 'own-a own-b shop'; done
+}
+
+@test "two hosts share a service's own overlay, which goes with the last container; no other network is taken" {
+	local first
+	cluster_start a b
+	[[ $(heddle a service create --dry-run --json shop | changes) == 'network null shop_default, service null shop' ]]
+	listed_are a network ''
+	heddle a service create --update -p 8080:80 shop &
+	first=$!
+	heddle b service create --update -p 8080:80 shop
+	wait $first
+	wait_for listed_are a service shop
+	listed_are a network shop_default
+	fails_with 'already in use' heddle a service create -p 8080:80 other
+	listed_are a network shop_default
+
+	container_attach a task --network shop_default:alias=shop
+	run heddle a service rm shop
+	[[ $status == 0 && $output == *'network shop_default is kept'* ]] || fail "$output"
+	heddle a detach task
+	heddle a service create shop
+	heddle a service rm shop
+	listed_are a network ''
+
+	wait_for heddle a network create --update --driver overlay db_default
+	fails_with 'was not created for service db' heddle a service create db
+	heddle a service create --network db_default db
+	heddle a service rm db
+	listed_are a network db_default
+}
+
+@test "two hosts create and change cluster networks at once" {
+	local scope mtu first host
+	cluster_start a b
+	for scope in global swarm; do
+		for mtu in '--opt=mtu=1300' '--label=mtu=default'; do
+			heddle a network create --update --scope $scope "$mtu" $scope &
+			first=$!
+			heddle b network create --update --scope $scope "$mtu" $scope
+			wait $first
+			for host in a b; do
+				wait_for listed_are $host network "$(echo global $scope | xargs -n 1 | uniq | xargs)"
+				wait_for heddle $host network create --update --dry-run --exit-code --scope $scope "$mtu" $scope
+			done
+		done
+		heddle b network inspect $scope | jq_true '.[0].Options.mtu == null'
+	done
+	heddle a metrics | grep '^heddle_network_containers{network="swarm"} 0'
+	container_attach a task --network swarm
+	heddle a metrics | grep '^heddle_network_addresses_free{network="swarm",subnet="[0-9./]*"} [1-9]'
+}
+
+# bats test_tags=slow
+@test "the guide's script rejoins a rebuilt first host, and doctor names one that has founded another cluster" {
+	local dir=$BATS_TEST_TMPDIR
+	host_start a b c
+	netd_start a b c
+	sed -n '/^```sh/,/^```$/ { /^```/!p }' "$TOP_DIR/docs/from-git.md" >"$dir/cluster.sh"
+	for host in a b c; do echo "$(host_ip $host) $host"; done >"$dir/hosts"
+	for host in a b c; do on_host $host mount --bind "$dir/hosts" /etc/hosts; done
+	# shellcheck disable=SC2317 # the script calls it
+	ssh() { [[ $2 == systemctl ]] || heddle "$1" "${@:3}"; }
+	# shellcheck disable=SC1091
+	provision() (. "$dir/cluster.sh" a b c)
+	provision
+	provision
+	settle a b c
+
+	netd_stop a
+	on_host a sh -c 'rm -r /var/lib/heddle/netd && find /run/heddle -mindepth 1 -delete'
+	netd_start a
+	heddle a cluster init
+	names_other_cluster() { [[ $(heddle b doctor) == *'node a '*'in another cluster'* ]]; }
+	wait_for names_other_cluster
+	heddle a cluster leave --force
+	provision
+	heddle a token create
+	wait_for heddle a node inspect c
+}

@@ -37,7 +37,7 @@ struct log_view {
 	const char *network, *container;
 	struct strlist names, ids; /* of the containers that @container means; the IDs are short */
 	int64_t since_us;
-	bool json, follow;
+	bool json, follow, is_for_all;
 	struct allow_log log;
 	json_t *printed; /* by the key of a line: [its count, when it was printed] */
 	bool has_warned_not_logging;
@@ -182,8 +182,8 @@ static json_t *format_row(const struct log_view *v, const struct allow_log_entry
 		name_or_ip = allow_log_escape(entry->container.name, container);
 
 	return json_pack(
-		"{s:s, s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:o, s:b}",
-		"Time", format_time(v, entry->last_seen_us, last), "First",
+		"{s:s, s:s, s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:o, s:b}",
+		"Network", v->network, "Time", format_time(v, entry->last_seen_us, last), "First",
 		format_time(v, entry->first_seen_us, first), "Count", (json_int_t)entry->count,
 		"Type", is_lookup ? "lookup" : "connection", "Verdict", verdicts[entry->verdict],
 		"Container", name_or_ip, "ContainerID", allow_log_escape(entry->container.id, id),
@@ -195,13 +195,23 @@ static json_t *format_row(const struct log_view *v, const struct allow_log_entry
 		entry->is_why_probe);
 }
 
-static void print_text_row(const struct allow_log_entry *entry, const json_t *row)
+static void print_line_start(const struct log_view *v, const json_t *row)
+{
+	char network[ALLOW_LOG_ESCAPED_STRLEN];
+
+	printf("%s ", json_text(row, "Time"));
+	if (v->is_for_all)
+		printf("%s ", allow_log_escape(v->network, network));
+}
+
+static void print_text_row(const struct log_view *v, const struct allow_log_entry *entry,
+			   const json_t *row)
 {
 	const char *name = json_text(row, "Name"), *peer = json_text(row, "Address");
 	const bool v6 = entry->peer.family == AF_INET6;
 
-	printf("%s %-7s %s ", json_text(row, "Time"), json_text(row, "Verdict"),
-	       json_text(row, "Container"));
+	print_line_start(v, row);
+	printf("%-7s %s ", json_text(row, "Verdict"), json_text(row, "Container"));
 	if (entry->kind == ALLOW_LOG_LOOKUP) {
 		printf("lookup %s", *name ? name : ".");
 		for (size_t i = 0; i < entry->n_answer_ips; i++)
@@ -242,7 +252,7 @@ static void print_entry(struct log_view *v, const struct allow_log_entry *entry,
 	if (row && v->json)
 		command_print_json(row, JSON_COMPACT);
 	else if (row)
-		print_text_row(entry, row);
+		print_text_row(v, entry, row);
 }
 
 /* A loss may concern any container, so --container does not hide it. */
@@ -256,15 +266,17 @@ static void print_loss(struct log_view *v, enum allow_log_loss_kind kind, json_t
 	if (loss->count <= 0 || loss->last_us < v->since_us || loss->last_us < allow_log_oldest())
 		return;
 	if (mark_printed_if_due(v, key, loss->count))
-		row = json_pack("{s:s, s:s, s:I, s:s, s:s}", "Time",
+		row = json_pack("{s:s, s:s, s:s, s:I, s:s, s:s}", "Network", v->network, "Time",
 				format_time(v, loss->last_us, last), "First",
 				format_time(v, loss->first_us, first), "Count",
 				(json_int_t)loss->count, "Type", "dropped", "Reason", text);
 	json_object_set(keys, key, json_object_get(v->printed, key));
-	if (row && v->json)
+	if (row && v->json) {
 		command_print_json(row, JSON_COMPACT);
-	else if (row)
-		printf("%s missing %s, since %s\n", last, text, first);
+	} else if (row) {
+		print_line_start(v, row);
+		printf("missing %s, since %s\n", text, first);
+	}
 }
 
 /* ---- the log --------------------------------------------------------------- */
@@ -311,6 +323,7 @@ static int print_new_entries(struct log_view *v, struct err *e)
 	if (r < 0)
 		return r;
 	keys = json_object();
+	v->printed = v->printed ?: json_object();
 	for (size_t i = 0; i < entries.count; i++)
 		if (is_selected(v, &entries.items[i]))
 			print_entry(v, &entries.items[i], keys);
@@ -323,6 +336,39 @@ static int print_new_entries(struct log_view *v, struct err *e)
 	if (fflush(stdout) != 0)
 		return err_sys(e, errno, "write the log");
 	return 1;
+}
+
+/* Print each network's log in turn, also those that appear with --follow. */
+static int print_all_logs(struct log_view *v, struct err *e)
+{
+	AUTO_JSON json_t *states = json_object();
+	int r = 0;
+
+	v->is_for_all = true;
+	for (bool is_first = true; r >= 0 && (is_first || v->follow); is_first = false) {
+		AUTO(strlist_clear) struct strlist networks = { 0 };
+		AUTO_JSON json_t *before = states;
+
+		if (!is_first)
+			usleep(POLL_US);
+		states = json_object();
+		allow_log_list_networks(&networks);
+		for (size_t i = 0; r >= 0 && i < networks.count; i++) {
+			const json_t *state = json_object_get(before, networks.items[i]);
+
+			v->network = networks.items[i];
+			v->printed = json_incref(json_array_get(state, 1));
+			v->has_warned_not_logging = json_is_true(json_array_get(state, 0));
+			if (is_first)
+				(void)allow_logger_sync(v->network);
+			r = print_new_entries(v, e);
+			json_object_set_new(states, v->network,
+					    json_pack("[b, o*]", v->has_warned_not_logging,
+						      MOVE_PTR(v->printed)));
+		}
+	}
+
+	return r < 0 ? r : COMMAND_OK;
 }
 
 static bool has_list(const struct network *net)
@@ -343,10 +389,12 @@ static void parse_log_options(struct command_line *line, struct log_view *v)
 	};
 	struct timespec now, time;
 
-	command_parse_args(line, options, "NETWORK",
+	command_parse_args(line, options, "[NETWORK]",
 			   "Show the connections that a network's allow-lists have refused on this "
 			   "host, or would refuse without audit mode, and its containers' lookups. "
-			   "The network need not exist any more.");
+			   "The network need not exist any more. Without one, show all logs.");
+	if (v->container && line->argc == 0)
+		command_exit_usage(line, "--container needs a NETWORK");
 	v->json = line->json;
 	clock_gettime(CLOCK_REALTIME, &now);
 	if (!since)
@@ -373,13 +421,14 @@ int command_network_log(const struct host_conf *host_conf, struct command_line *
 		return err_msg(e, EACCES,
 			       "only root can read a network's log, which has the names that "
 			       "containers look up");
+	if (line->argc == 0)
+		return print_all_logs(&v, e);
 	docker_ids_wait_for_network(host_conf, line->argv[0]);
 	r = store_load(host_conf, NULL, &s, e);
 	if (r < 0)
 		return r;
 	lookup_result = store_find_network(&s, line->argv[0], &net, &lookup_error);
 	v.network = lookup_result == 0 ? net->name : line->argv[0];
-	v.printed = json_object();
 	(void)allow_logger_sync(v.network);
 	if (v.container)
 		resolve_container(host_conf, &s, &v);

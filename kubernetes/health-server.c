@@ -16,7 +16,7 @@
 #include "netd/loop/sockaddr.h"
 #include "netd/node/config.h"
 #include "netd/loop/http-server.h"
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 #include "netd/loop/timer.h"
 
 #define LOG_AREA "health"

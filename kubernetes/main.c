@@ -22,7 +22,7 @@
 #include "lib/base/version.h"
 #include "lib/base/well-known-paths.h"
 #include "netd/loop/log.h"
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 
 /* An option's key encodes the offset of its string in struct settings. */
 #define KEY(member) (0x100 + (int)offsetof(struct settings, member))

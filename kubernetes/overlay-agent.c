@@ -23,7 +23,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/kubernetes-node.h"
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 #include "netd/loop/timer.h"
 #include "overlay/base/identity.h"
 #include "overlay/secure/join-token.h"

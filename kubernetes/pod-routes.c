@@ -28,7 +28,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 #include "netd/loop/timer.h"
 
 #define LOG_AREA "routes"

@@ -37,7 +37,7 @@ Multi-host networks are managed by the daemon *netd*(8). *heddle* talks to netd 
 
 # COMMANDS
 
-*heddle --help* lists the commands. Every command accepts *--help*, and *--json* for machine-readable output. An option that takes _SECONDS_ also accepts units, as in 20s or 1m30s.
+*heddle --help* lists the commands. Every command accepts *--help*, and all but *metrics* accept *--json* for machine-readable output. An option that takes _SECONDS_ also accepts units, as in 20s or 1m30s.
 
 *heddle help* [_COMMAND_], *heddle version*
 	Same as *--help* and *--version*. With *--json*, the version is an object with the key *Version*.
@@ -195,11 +195,13 @@ lines may add details. A script should match only the first line of that form.
 	Success.
 *1*
 	The command failed. The reason is on stderr.
+*2*
+	A dry run with *--exit-code* has found something to change.
 *125*
 	Usage error.
 
 # SEE ALSO
 
 *heddle-network*(8), *heddle-network-create*(8), *heddle-network-update*(8),
-*heddle-attach*(8), *heddle-ps*(8), *heddle-repair*(8), *heddle-gc*(8), *heddle-restore-host*(8), *heddle-doctor*(8), *heddle-why*(8), *heddle-map*(8), *heddle-oci-hook*(8), *heddle-docker*(8), *heddle-users*(8),
+*heddle-attach*(8), *heddle-ps*(8), *heddle-metrics*(8), *heddle-repair*(8), *heddle-gc*(8), *heddle-restore-host*(8), *heddle-doctor*(8), *heddle-why*(8), *heddle-map*(8), *heddle-oci-hook*(8), *heddle-docker*(8), *heddle-users*(8),
 *heddle-lxc*(8), *heddle-install*(8), *heddle-cluster*(8), *heddle-service*(8), *netd*(8), *heddle-bridge*(8), *heddle-host-local*(8)

@@ -21,7 +21,7 @@
 #include "lib/base/version.h"
 #include "netd/loop/unix-listener.h"
 #include "netd/loop/log.h"
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 
 #define LOG_AREA "control"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/base/err.h"
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 #include "netd/networks/private.h"
 
 #define LOG_AREA "networks"

@@ -25,7 +25,7 @@
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "netd/loop/log.h"
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 
 #if MDB_VERSION_MAJOR != 0 && !defined(ANY_LMDB)
 #error "netd needs LMDB 0.9: other major versions cannot open existing stores. To build for new nodes only, run make ANY_LMDB=1"

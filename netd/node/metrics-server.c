@@ -12,7 +12,7 @@
 #include "netd/node/config.h"
 #include "netd/loop/http-server.h"
 #include "netd/loop/unix-listener.h"
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 
 #define LOG_AREA "metrics"
 #include "netd/loop/log.h"

@@ -8,7 +8,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/forwarding.h"
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 #include "netd/model/tunnel-address.h"
 #include "netd/node/underlay.h"
 #include "netd/plane/private.h"

@@ -16,7 +16,7 @@
 #include "lib/base/err.h"
 #include "netd/node/config.h"
 #include "netd/node/metrics-server.h"
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 
 #define TURNS 8 /* loop iterations to process one chunk */
 

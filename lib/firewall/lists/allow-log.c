@@ -43,7 +43,7 @@
 #define CONNECTIONS_AT	(HEADER_SIZE + ALLOW_LOG_HOLDERS * HOLDER_SIZE)
 #define LOOKUPS_AT	(CONNECTIONS_AT + ALLOW_LOG_CONNECTIONS * CONNECTION_SIZE)
 
-static_assert(sizeof(struct allow_log_header) == 2360 && HOLDER_SIZE == 144 &&
+static_assert(sizeof(struct allow_log_header) == 2424 && HOLDER_SIZE == 144 &&
 		      CONNECTION_SIZE == 424 && LOOKUP_SIZE == 696,
 	      "a stored format");
 
@@ -261,6 +261,16 @@ void allow_log_set_mode(struct allow_log *log, enum allow_log_mode mode)
 	save_member(log, &h->list_mode, sizeof(h->list_mode));
 }
 
+static void add_to_total(struct allow_log *log, enum allow_log_kind kind, bool is_audit,
+			 int64_t count)
+{
+	struct allow_log_total *total = &log->header.totals[kind];
+	int64_t *value = is_audit ? &total->audited : &total->refused;
+
+	*value = (int64_t)((uint64_t)*value + (uint64_t)count);
+	save_member(log, value, sizeof(*value));
+}
+
 void allow_log_add_loss(struct allow_log *log, enum allow_log_loss_kind kind, int64_t count,
 			int64_t first_us, int64_t last_us)
 {
@@ -272,6 +282,9 @@ void allow_log_add_loss(struct allow_log *log, enum allow_log_loss_kind kind, in
 	loss->first_us = first_us < loss->first_us ? first_us : loss->first_us;
 	loss->last_us = last_us > loss->last_us ? last_us : loss->last_us;
 	save_member(log, loss, sizeof(*loss));
+	if (kind == ALLOW_LOSS_FLOOD)
+		add_to_total(log, ALLOW_LOG_HOLDER, log->header.list_mode == ALLOW_LOG_AUDIT,
+			     count);
 }
 
 char *allow_log_describe_loss(const struct allow_log *log, enum allow_log_loss_kind kind)
@@ -531,6 +544,9 @@ void allow_log_add(struct allow_log *log, const struct allow_log_entry *event)
 								 ? entry.dns_name
 								 : ip_str(&entry.peer, peer),
 							 entry.last_seen_us);
+	if (entry.kind != ALLOW_LOG_HOLDER && entry.verdict != ALLOW_LOG_ALLOWED &&
+	    !entry.is_why_probe)
+		add_to_total(log, entry.kind, entry.verdict == ALLOW_LOG_AUDITED, 1);
 	if (read_bucket(log, &entry, &bucket) < 0 ||
 	    !put_slot(log, &bucket, choose_slot(log, &bucket, &entry), &entry))
 		allow_log_add_loss(log, ALLOW_LOSS_NO_SPACE, 1, entry.last_seen_us,

@@ -106,6 +106,13 @@ struct allow_log_header {
 		int64_t from_us, until_us;
 		char target[256];
 	} why_probes[ALLOW_LOG_PROBES];
+	/*
+	 * By enum allow_log_kind, without probes; ALLOW_LOG_HOLDER has those of ALLOW_LOSS_FLOOD.  One process
+	 * writes each.  3.0.0 leaves them alone.
+	 */
+	struct allow_log_total {
+		int64_t refused, audited;
+	} totals[ALLOW_LOG_LOOKUP + 1];
 };
 
 /* An open log. */

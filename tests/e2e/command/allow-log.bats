@@ -5,7 +5,7 @@
 #
 #	web, next ---- host 198.51.100.10 ---- 198.51.100.1 far, which also has all of 203.0.113.0/24
 #
-# covers: cli/network-log.* libexec/heddle-log.c libexec/log/* lib/firewall/lists/allow-{log,logger}.* lib/firewall/nft/nflog.*
+# covers: cli/{network-log,metrics}.* libexec/heddle-log.c libexec/log/* lib/firewall/lists/allow-{log,logger}.* lib/firewall/nft/nflog.*
 # covers: host/inventory/{allow-history,allow-refusals,search-twins}.* cli/map/connections.c tests/stored/log-* docs/allow-lists.md
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # scripts for other shells; bats runs each test in a subshell; capture sets out
@@ -319,6 +319,40 @@ log_warns() { heddle_ok network log agents && [[ $errout == *"$1" ]]; }
 	touch -d '1 day ago' "$LOGS/oldest.log"
 	attach_with --allow-egress none
 	[[ -e $LOGS/agents.log && -e $LOGS/net2.log && ! -e $LOGS/oldest.log ]]
+}
+
+# metric NAME{LABELS}: its value
+metric() { heddle_ok metrics && awk -v name="$1" '$1 == name { print $2 }' <<<"$out"; }
+has_counted() { (($(metric "$1") >= $2)); }
+
+@test "metrics count addresses, traffic and each verdict; the log of all networks names each" {
+	local egress='{network="agents",kind="egress"}' file=$BATS_TEST_TMPDIR/heddle.prom refused
+	attach_with --allow-egress 203.0.113.1:80
+	[[ $(metric "heddle_network_refused_total$egress") == 0 && $(metric 'heddle_network_containers{network="agents"}') == 1 ]]
+	[[ $(metric 'heddle_network_addresses_free{network="agents",subnet="10.81.0.0/24"}') == 252 ]]
+	can_connect web 203.0.113.1 80
+	not can_connect web 203.0.113.66 80
+	wait_for has_counted "heddle_network_refused_total$egress" 1
+	heddle_ok network update -o allow-mode=audit agents
+	refused=$(metric "heddle_network_refused_total$egress")
+	can_connect web 203.0.113.66 80
+	wait_for has_counted "heddle_network_audited_total$egress" 1
+	[[ $(metric "heddle_network_refused_total$egress") == "$refused" ]]
+
+	heddle_ok metrics --output "$file"
+	grep '^heddle_container_packets_total{network="agents",name="web",id=".*",interface="eth0",direction="transmit"} [1-9]' "$file"
+	heddle_ok metrics --no-containers --output "$file"
+	not grep heddle_container "$file"
+
+	zcat "$TOP_DIR/tests/stored/log-1.gz" >"$LOGS/gone.log"
+	heddle_ok network log --json
+	assert_json 'map(.Network) | unique == ["agents", "gone"]' --slurp
+	heddle_ok network log
+	[[ $out == *' agents refused web to 203.0.113.66:80/tcp'* ]] || fail "$out"
+
+	heddle_ok network create stored
+	zcat "$TOP_DIR/tests/stored/log-2.gz" >"$LOGS/stored.log"
+	[[ $(metric 'heddle_network_audited_total{network="stored",kind="egress"}') == 1 ]]
 }
 
 @test "the logs of removed networks make room before the older log of a network without containers" {

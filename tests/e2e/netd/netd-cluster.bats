@@ -5,7 +5,7 @@
 #
 # covers: overlay/{base,members}/*
 # covers: netd/cluster/{advertise*,clo*,cluster.*,event*,gossip*,join*,pending*,private.h,register*,status.c,vmgenid.c}
-# covers: netd/transport/* netd/node/node-state.* netd/loop/metrics.* tests/e2e/golden/metrics.txt docs/metrics.md
+# covers: netd/transport/* netd/node/node-state.* lib/base/metrics.* tests/e2e/golden/metrics.txt docs/metrics.md
 
 # shellcheck disable=SC2016 # jq programs
 bats_require_minimum_version 1.5.0

@@ -23,7 +23,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "netd/loop/log.h"
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 
 static struct err err;
 

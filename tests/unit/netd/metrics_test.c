@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* metrics_test - the Prometheus metrics page, its HTTP server, and log output */
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 
 #include <errno.h>
 #include <ev.h>

@@ -3,13 +3,13 @@
  * metrics - counters and gauges in Prometheus' format
  *
  * A module registers a table over a struct of its own, whose members are read at each request.
- * Values that need computing or labels are written by a function.  Names begin with "heddle_netd_",
- * "heddle_kubernetes_" or "heddle_policy_", and counters end in "_total".
+ * Values that need computing or labels are written by a function.  Names begin with "heddle_", and
+ * counters end in "_total".
  *
  * Source: Prometheus text exposition format 0.0.4.
  */
-#ifndef NETD_METRICS_H
-#define NETD_METRICS_H
+#ifndef BASE_METRICS_H
+#define BASE_METRICS_H
 
 #include <stddef.h>
 #include <stdint.h>
@@ -61,6 +61,9 @@ void metrics_write_header(struct metrics_page *page, const char *name, enum metr
 /* Write a sample.  @labels: printf format for the text in braces, or NULL; it is not escaped. */
 void metrics_write_sample(struct metrics_page *page, const char *name, double value,
 			  const char *labels, ...) __attribute__((format(printf, 4, 5)));
+
+/* Return: name="value",… with escaped values, for free().  @pairs: names and values in turn, then NULL */
+char *metrics_format_labels(const char *const pairs[]);
 
 /* Render all metrics.  Return: a string that the caller frees. */
 char *metrics_render(struct metrics *m, size_t *ret_len);

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* metrics - see metrics.h */
-#include "netd/loop/metrics.h"
+#include "lib/base/metrics.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/escape.h"
 #include "lib/base/memory.h"
 
 /* Either a table of metrics or a collector callback. */
@@ -92,6 +94,28 @@ void metrics_write_sample(struct metrics_page *page, const char *name, double va
 	}
 	/* %.17g would show 0.1 as 0.10000000000000001; counters are whole up to 2^53 with %.16g. */
 	fprintf(page->out, " %.16g\n", value);
+}
+
+char *metrics_format_labels(const char *const pairs[])
+{
+	char *text = nullptr;
+	size_t len;
+	FILE *out = xcheck_alloc(open_memstream(&text, &len));
+
+	for (size_t i = 0; pairs[i]; i += 2) {
+		AUTO_FREE char *value = escape_text(pairs[i + 1]);
+
+		fprintf(out, "%s%s=\"", i > 0 ? "," : "", pairs[i]);
+		for (const char *c = value; *c; c++) {
+			if (*c == '"' || *c == '\\')
+				fputc('\\', out);
+			fputc(*c, out);
+		}
+		fputc('"', out);
+	}
+	fclose(out);
+
+	return xcheck_alloc(text);
 }
 
 static double metrics_read_value(const struct metric *row, const void *values_struct)

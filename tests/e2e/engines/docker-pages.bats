@@ -3,7 +3,7 @@
 #
 # The manual's examples that must also work with Docker.  They run with Debian 13's Docker 26, which accepts less than Docker 28.
 #
-# covers: docs/{networks,services}.md
+# covers: docs/{from-git,networks,services}.md
 
 # shellcheck disable=SC2016,SC2154 # backticks of Markdown; tests/lib sets variables
 export HEDDLE_DOCKER=${HEDDLE_DOCKER:-26}
@@ -31,6 +31,21 @@ type_with_docker() {
 	sed -n "/^$1/,/^$2/ { s/podman /docker /; p }" "$TOP_DIR/docs/services.md" >"$BATS_TEST_TMPDIR/services.md"
 	TYPIST_PATH=$BATS_TEST_TMPDIR/bin:$PATH /usr/bin/python3 "$TOP_DIR/tests/system/docs/typist.py" \
 		"$BATS_TEST_TMPDIR/services.md" "a=${HOST_PIDS[a]}" "b=${HOST_PIDS[b]}"
+}
+
+@test "a changed env file replaces the task of a service on its own overlay, as docs/from-git.md says" {
+	mkdir "$BATS_TEST_TMPDIR/bin"
+	printf '#!/bin/sh\nexec %s --cni-plugin-path %s "$@"\n' "$HEDDLE" "$PLUGINS" >"$BATS_TEST_TMPDIR/bin/heddle"
+	chmod +x "$BATS_TEST_TMPDIR/bin/heddle"
+	cluster_start a
+	docker_host_with_images a
+	# httpd ignores SIGTERM, and with Podman in PATH the line would have to name its engine.
+	tar -C "$ROOTFS" -c . | docker a import --change 'CMD ["/bin/httpd", "-f"]' --change 'STOPSIGNAL KILL' - nginx
+	[[ ! -e /usr/bin/podman ]] || on_host a mount --bind /dev/null /usr/bin/podman
+	TYPIST_HAS=service TYPIST_DIR=$BATS_TEST_TMPDIR TYPIST_PATH=$BATS_TEST_TMPDIR/bin:$PATH /usr/bin/python3 "$TOP_DIR/tests/system/docs/typist.py" \
+		-s 'A service' "$TOP_DIR/docs/from-git.md" "a=${HOST_PIDS[a]}" >"$BATS_TEST_TMPDIR/typed"
+	grep 'app.2: ready' "$BATS_TEST_TMPDIR/typed"
+	not docker_has a app_default
 }
 
 has_two_tasks() { [[ $(heddle a service ls --format '{{.Replicas}}') == 2/2 ]]; }

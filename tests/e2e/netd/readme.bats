@@ -55,6 +55,8 @@ typed() {
 	typed docs/nftables.md -s 'Read the rules' -s 'Remove rules by hand'
 }
 
+@test "networks converge, show drift and isolate a job as docs/from-git.md says" { TYPIST_DIR=$BATS_TEST_TMPDIR typed docs/from-git.md; }
+
 @test "a script updates an existing network, and a copy restores it, as docs/networks.md says" {
 	heddle host network create --subnet 10.33.9.0/24 jobs
 	TYPIST_DIR=$BATS_TEST_TMPDIR typed docs/networks.md -s 'Create a network from a script' -s 'Back up a network'

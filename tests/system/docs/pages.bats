@@ -55,6 +55,11 @@ teardown() { hosts_down; }
 	hosts_type docs/allow-lists.md
 }
 
+@test "from-git.md" {
+	hosts_up a
+	hosts_type docs/from-git.md
+}
+
 @test "networks.md" {
 	hosts_up a
 	hosts_services

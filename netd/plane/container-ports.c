@@ -415,14 +415,21 @@ static void insert_local_endpoint(struct plane *p, struct local_endpoint *l)
 	p->has_unflushed_changes = true;
 }
 
-/* Deferred, so that ADD does not wait while the kernel floods each frame to all ports. */
+/*
+ * Deferred, so that ADD does not wait while the kernel floods each frame to all ports.  The host does
+ * not hear its own frame, and Docker's containers send none, so its neighbour entry is updated directly.
+ */
 void plane_send_garps(struct plane *p, struct plane_net *net)
 {
 	for (struct local_endpoint *l = net->endpoints; l; l = l->next) {
-		for (size_t i = 0; l->needs_garp && i < l->conf.n_ips; i++)
+		for (size_t i = 0; l->needs_garp && i < l->conf.n_ips; i++) {
+			fdb_put_update_neighbour(p->rtnl, net->ifindexes.bridge, &l->conf.ips[i],
+						 l->conf.mac);
+			(void)nl_commit(p->rtnl, nullptr);
 			p->counters.garps_sent +=
 				gratuitous_arp_send(p->garp_fd, net->ifindexes.bridge,
 						    &l->conf.ips[i], l->conf.mac) == 0;
+		}
 		l->needs_garp = false;
 	}
 }

@@ -96,6 +96,16 @@ void fdb_put_delete_request(struct nl *nl, const struct overlay_ifindexes *dev,
 	}
 }
 
+void fdb_put_update_neighbour(struct nl *nl, int bridge, const struct ip_addr *ip,
+			      const uint8_t mac[6])
+{
+	struct nlmsghdr *req = put_neighbour_request(nl, RTM_NEWNEIGH, NLM_F_REPLACE, bridge, ip);
+	struct ndmsg *ndm = mnl_nlmsg_get_payload(req);
+
+	ndm->ndm_state = NUD_STALE;
+	mnl_attr_put(req, NDA_LLADDR, 6, mac);
+}
+
 void fdb_put_add_static_mac(struct nl *nl, int port, const uint8_t mac[6])
 {
 	struct nlmsghdr *req = put_fdb_request(nl, RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE, port,

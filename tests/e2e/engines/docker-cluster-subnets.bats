@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Cluster networks that Docker or Compose creates: their subnets, and a second creation
+# Cluster networks that Docker or Compose creates: their subnets, a second creation, and a reused address
 #
-# covers: netd/networks/{lan-overlap,address-methods}.c netd/cluster/vni-subnet-alloc.* drivers/docker/ipam.c ipam/subnet-pools.*
+# covers: netd/networks/{lan-overlap,address-methods}.c netd/cluster/vni-subnet-alloc.* drivers/docker/ipam.c netd/plane/container-ports.c ipam/subnet-pools.*
 
 # shellcheck disable=SC2154,SC2016 # bats sets output; programs for jq
 
@@ -82,4 +82,24 @@ write_stack() {
 	write_stack 'name: back, external: true'
 	for host in a b; do compose "$host" shop up --detach --force-recreate; done
 	wait_for docker_pings b shop-web-1 "$(docker_ip a shop-web-1 back)"
+}
+
+@test "the host reaches a Docker container at once at an overlay's address that another has had" {
+	need_dockerd
+	neighbour() { on_host a ip neighbour show 10.70.0.9; }
+	local old
+	cluster_start a
+	docker_host a
+	heddle a network create --scope swarm --subnet 10.70.0.0/24 web
+	wait_for docker_has a web
+	run_on a stays web
+	run_on a first web --ip 10.70.0.9 --mac-address 02:00:00:00:00:01
+	host_reaches a 10.70.0.9
+	docker a rm -f first
+	old=$(neighbour)
+	[[ $old == *02:00:00:00:00:01* ]] || fail "$old"
+
+	run_on a second web --ip 10.70.0.9
+	[[ $(neighbour) != *02:00:00:00:00:01* ]] || fail "$(neighbour)"
+	host_reaches a 10.70.0.9
 }

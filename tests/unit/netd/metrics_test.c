@@ -314,10 +314,20 @@ static void an_activated_socket_keeps_its_file(void **)
 	assert_int_equal(rmdir(dir), 0);
 }
 
+static void a_name_cannot_leave_its_label(void **)
+{
+	char *text = metrics_format_labels(
+		(const char *const[]){ "name", "a\"} 1\nb\\", "id", "", nullptr });
+
+	assert_string_equal(text, "name=\"a\\\"} 1\\\\nb\\\\\",id=\"\"");
+	free(text);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_page_is_in_the_prometheus_text_format),
+		cmocka_unit_test(a_name_cannot_leave_its_label),
 		cmocka_unit_test_setup_teardown(a_scraper_gets_the_page, setup, teardown),
 		cmocka_unit_test_setup_teardown(a_post_request_gets_status_404, setup, teardown),
 		cmocka_unit_test_setup_teardown(the_request_size_is_limited, setup, teardown),

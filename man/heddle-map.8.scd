@@ -27,7 +27,7 @@ shop          search   9200/tcp   1             0         no answer
 
 # MAP
 
-*heddle map* prints a URL and serves a page there until you press Ctrl-C. The page updates automatically.
+*heddle map* prints a URL and serves a page there until you press Ctrl-C. The page updates automatically, and shows the age of its data.
 
 It shows the containers on heddle's networks, and those on Docker's and rootful Podman's own networks, which are marked as such. heddle need
 not be installed for that: _bin/heddle_ of the static archive is enough. A container that has joined another's namespace, as in a pod, has no card: its
@@ -52,19 +52,22 @@ A failing connection leaves the list within seconds after it succeeds, its serve
 restarts. Otherwise a refusal stays for a minute, as when a running client changes to another port.
 
 A container that has left keeps its card for a minute, and longer while its clients fail. One that was stopped or removed on purpose is no problem. A crash
-is listed for five minutes, and that of a Compose service while its project runs, unless you start or remove the container.
+is listed for five minutes, also on a new page, and that of a Compose service while its project runs. After a restart it is only a note.
+Removing the container removes the entry. With *--rm*, only the crash of a server that the page has seen running is listed.
 
 ## Limits
 
 The map cannot see other failed name lookups, because no connection follows them. A client that uses a wrong name, or the name of a container on
-another network, therefore leaves the map green: ask *heddle-why*(8). The map also misses refusals from before the page was opened.
+another network, therefore leaves the map green, as does one without a route, such as on an internal network: ask *heddle-why*(8).
+The map also misses refusals from before the page was opened.
 Of one client it lists at most 32 refusals, and 32 more by allow-lists.
 
-To use at most 5 % of a CPU, the map reads a busy host's networks in rotation, so their arrows may be a minute old. Refusals do not wait for that.
+To use at most 10 % of a CPU, the map reads a busy host's networks in rotation, so their arrows may be a minute old. Refusals do not wait for that.
 
 UDP appears only for connected sockets. Its arrow does not prove that datagrams arrive: select the connection to test that.
 
-The counts of closed connections miss those that were reset, or that a machine outside closed first.
+The counts of closed connections miss those that were reset, or that a machine outside or a program of this host closed first. A client that
+has only such connections gets no arrow.
 
 Only connections that begin or end on this host are shown. To see the connections between two other hosts, run the map on either of them.
 
@@ -72,7 +75,7 @@ Without root, the page shows the containers that *heddle ps* lists for that user
 
 ## Security
 
-The page changes nothing. While one is open, the server captures the packets that refuse a connection.
+The page changes nothing. While one is open, the server captures the packets that refuse a connection. It follows the engines' events while it runs.
 The page's connection tests send probes, as *heddle why* and *heddle doctor* do. Their trace rules and
 interfaces end with the test. The kernel may load modules for them and for doctor's checks, such as nf_tables and macvlan, which stay loaded.
 

@@ -16,14 +16,12 @@
 #include "host/inventory/inventory.h"
 #include "host/why/engine-networks.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/docker/dockerd-client.h"
 
 #define MAX_AGE_S 30
 #define SETTLE_S  3 /* an engine lists a container a moment after it has created its interfaces */
-#define RENEWAL_WAIT_S	4  /* well below the time after which the page counts as stale */
-#define PAUSE_FACTOR	30 /* renewals for crashes take about a thirtieth of the time at most */
+#define RENEWAL_WAIT_S	4 /* well below the time after which the page counts as stale */
 #define MAX_CACHE_BYTES (64 << 20)
 
 /* Bytes of the cache's file.  Reading needs LOCK_CONTENT too, as all processes share one file offset. */
@@ -36,14 +34,14 @@ void engine_cache_create(void)
 	cache_fd = memfd_create("engines", MFD_CLOEXEC);
 }
 
-/* Returns a number that changes when dockerd or a container starts or stops, or a veth is added. */
+/* Returns a number that changes when dockerd or a container starts, stops or is removed, or a veth is added. */
 static json_int_t get_change_stamp(void)
 {
 	static const char *const paths[] = { DOCKERD_PIDFILE, DOCKERD_SNAP_PIDFILE,
 					     "/run/docker/netns", "/run/snap.docker/netns",
 					     "/run/netns" };
 	struct if_nameindex *links = if_nameindex();
-	uint64_t stamp = 0;
+	uint64_t stamp = recent_events_count();
 	struct stat st;
 
 	for (const struct if_nameindex *link = links; link && link->if_index; link++)
@@ -96,41 +94,10 @@ static bool is_fresh(const json_t *cached, json_int_t stamp)
 	       seconds_since_boot() < json_integer_value(json_object_get(cached, "expires"));
 }
 
-/* Asks the engines.  Only root gets the crashes and events, which are of all users' containers on any network. */
+/* Asks the engines.  Only root gets the crashes, which are of all users' containers on any network. */
 static json_t *load_rows(const struct host_conf *host_conf)
 {
-	json_t *engines = engine_networks_load_rows(host_conf, geteuid() == 0);
-
-	if (geteuid() == 0)
-		(void)json_object_set_new(engines, "events", recent_events_list());
-
-	return engines;
-}
-
-static bool has_crashes(const json_t *engines)
-{
-	const json_t *event;
-	size_t i;
-
-	json_array_foreach(json_object_get(engines, "events"), i, event)
-		if (json_integer_value(json_object_get(event, "ExitStatus")) != 0)
-			return true;
-
-	return json_array_size(json_object_get(engines, "crashes")) > 0;
-}
-
-/*
- * Returns how long to keep @engines, whose loading took @load_ms.  An answer with crashes expires soon,
- * because the stamp does not change when a stopped container is removed.
- */
-static json_int_t get_max_age_s(const json_t *engines, int64_t load_ms)
-{
-	const json_int_t pause_s = PAUSE_FACTOR * load_ms / 1000;
-
-	if (!has_crashes(engines) || pause_s > MAX_AGE_S)
-		return MAX_AGE_S;
-
-	return pause_s > SETTLE_S ? pause_s : SETTLE_S;
+	return engine_networks_load_rows(host_conf, geteuid() == 0);
 }
 
 /* Asks the engines, unless another process has just done so.  The caller holds LOCK_RENEWAL. */
@@ -139,15 +106,12 @@ static void renew_cache(const struct host_conf *host_conf)
 	const json_int_t stamp = get_change_stamp();
 	AUTO_JSON json_t *cached = read_cache(), *engines = NULL;
 	AUTO_FREE char *text = NULL;
-	const int64_t start_ms = clock_ms();
-	json_int_t max_age_s = SETTLE_S, expires;
+	json_int_t expires;
 
 	if (is_fresh(cached, stamp))
 		return;
 	engines = load_rows(host_conf);
-	if (has_stamp(cached, stamp))
-		max_age_s = get_max_age_s(engines, clock_ms() - start_ms);
-	expires = seconds_since_boot() + max_age_s;
+	expires = seconds_since_boot() + (has_stamp(cached, stamp) ? MAX_AGE_S : SETTLE_S);
 	(void)json_object_update_new(engines,
 				     json_pack("{s:I, s:I}", "stamp", stamp, "expires", expires));
 	text = json_dumps(engines, JSON_COMPACT);

@@ -183,6 +183,7 @@ bench-map: deps-bench-overlay heddle plugins
 	@unshare --net --mount --propagation private tests/bench/map.py $(BUILD) >$(BUILD)/map.md
 	@tests/lib/bin/apart tests/bench/map-docker >>$(BUILD)/map.md
 	@cat $(BUILD)/map.md
+	@tests/run tests/bench/map-crash.bats && cat $(BUILD)/map-crash.txt
 
 # The screenshot in README.md: the map of a Compose stack on Docker's own networks.
 .PHONY: picture deps-picture

@@ -126,7 +126,7 @@ def bench():
     print(f"Made by `make bench-map`, {stamp()}.\n")
     print(f"Each network has {ROOM} containers, and each container has connections to {PEERS} others on its network. On every refresh, the map's web page\n"
           f"requests the list of all containers and their connections. With more than {CROWD} containers, a refresh reads the connections of only {CROWD}.\n"
-          "The networks are read in rotation, the visible ones first. The page waits thirty times as long as the last refresh took,\n"
+          "The networks are read in rotation, the visible ones first. The page waits 25 times as long as the server works,\n"
           "but 2 to 10 seconds. `heddle links` always reads the connections of all containers.\n")
     print("| containers | CPU per refresh, ms | refresh interval, s | bytes | CPU of `heddle links`, ms |\n|--:|--:|--:|--:|--:|")
     for wanted in (12, 300, 1000):
@@ -135,7 +135,7 @@ def bench():
         first = wanted
         cpu, size = measure(page, talk, refresh_path(wanted))
         whole, _ = measure(page, talk, "/now")
-        print(f"| {wanted:,} | {cpu * 1000:.0f} | {min(10, max(2, 30 * cpu)):.0f} | {size:,} | {whole * 1000:.0f} |", flush=True)
+        print(f"| {wanted:,} | {cpu * 1000:.0f} | {min(10, max(2, 25 * cpu)):.0f} | {size:,} | {whole * 1000:.0f} |", flush=True)
     page.process.send_signal(signal.SIGINT)
 
 def docker(method, path, *options):

@@ -6,48 +6,57 @@
  * address names a container only together with a time.
  */
 const DEPARTED_MS = 60000; /* how long a card stays, unless it has a problem or failing clients */
-const MEMORY_MS = 180000;  /* the same for an address, and for an ending that the server no longer reports */
-const ENDING_MS = 5000;    /* an engine has reported all events of a stop or a removal after this time */
+const MEMORY_MS = 180000;  /* the same for an address */
+const ENDING_MS = 1500;    /* after a container's end, an engine has reported its removal by --rm within this time */
+const STOPPING_MS = 5000;  /* the same for a stop or a removal that has sent a signal */
 const MAX_DEPARTED = 40;   /* cards without a problem */
 const BY_SIGNAL = 128, SIGINT = 2, SIGKILL = 9, SIGTERM = 15;
 const NO_NETWORK = 'Not on a network'; /* the box of crashed containers that this page has never seen running */
 
-const endings = new Map();       /* by ID: the members of a crash, and { noticedAt, seenAt, isStopped, isKilled, isRemoved, isAutoRemoved } */
+let endings = new Map();         /* by ID: a container's last end, as a crash with { AgeMs, isStopped, isKilled, isRemoved, isAutoRemoved, isOver } */
 const formerHolders = new Map(); /* by address: { card, since, at } of the last container that gave it up */
 
-/* Updates `endings` from the engines' recent events. */
+/* Rebuilds `endings` from the engines' recent events.  An ending is over if its container has started since. */
 function takeEvents(events) {
-	const time = Date.now();
+	endings = new Map();
 	for (const [ID, all] of groupBy(events, e => e.ID)) {
-		const start = all.findLastIndex(e => e.Action === 'start'), find = action => all.slice(start + 1).find(e => e.Action === action);
-		const died = find('die'), known = endings.get(ID), earlier = start < 0 && known || {}, noticedAt = known?.noticedAt || time;
-		if (!died && !earlier.ID) {
-			endings.delete(ID);
-			continue;
-		}
+		const last = all.findLastIndex(e => e.Action === 'die'), died = all[last];
+		if (!died) continue;
+		const next = all.findIndex((e, i) => i > last && e.Action === 'start'), start = all.findLastIndex((e, i) => i < last && e.Action === 'start');
+		const find = action => all.slice(start + 1, next < 0 ? undefined : next).find(e => e.Action === action);
 		endings.set(ID, {
-			...earlier, ...died, Status: 'exited', noticedAt, seenAt: time, OutOfMemory: earlier.OutOfMemory || !!find('oom') && died?.ExitStatus === BY_SIGNAL + SIGKILL,
-			isStopped: earlier.isStopped || !!find('stop') && !(died?.Engine === 'podman' && find('kill')),
-			isKilled: earlier.isKilled || !!find('kill'), isRemoved: !!find('destroy'),
-			isAutoRemoved: known?.isAutoRemoved || !!find('destroy') && time - noticedAt < ENDING_MS,
+			...died, Status: 'exited', isOver: next >= 0, OutOfMemory: !!find('oom') && died.ExitStatus === BY_SIGNAL + SIGKILL,
+			isStopped: !!find('stop') && !(died.Engine === 'podman' && find('kill')), isKilled: !!find('kill'), isRemoved: !!find('destroy'),
+			isAutoRemoved: died.AgeMs - find('destroy')?.AgeMs < STOPPING_MS,
 		});
 	}
-	for (const [id, { seenAt }] of endings)
-		if (time - seenAt > MEMORY_MS && !crashes.some(crash => crash.ID === id)) endings.delete(id);
 }
 
-/* Podman's events are the same for `rm --force` as for a SIGKILL with --rm. */
-const wasStoppedOnPurpose = e => e.isStopped || e.isRemoved && (e.isKilled || e.Engine === 'podman' && e.ExitStatus === BY_SIGNAL + SIGKILL) ||
-	[BY_SIGNAL + SIGINT, BY_SIGNAL + SIGTERM].includes(e.ExitStatus);
+/* Podman's events are the same for `rm --force` as for a signal with --rm, and it forgets a stop at the next start. */
+function wasStoppedOnPurpose(e) {
+	const signal = e.ExitStatus - BY_SIGNAL, isByPodman = e.Engine === 'podman' && (e.isRemoved || e.isOver) && [SIGKILL, SIGTERM].includes(signal);
+	return e.isStopped || isByPodman || signal === SIGINT || e.isKilled && (e.isRemoved || signal === SIGTERM);
+}
+
+const hasFailed = e => !!e?.ExitStatus && !wasStoppedOnPurpose(e);
+
+/* Whether further events may yet show that an ending is no crash.  A server that has ended by itself has crashed, also with --rm. */
+function isUndecided(e) {
+	const isCertain = !e.isKilled && e.ExitStatus < BY_SIGNAL && cardsById.get(e.ID)?.some(c => c.wasServer);
+	return hasFailed(e) && !e.isOver && !isCertain && e.AgeMs < (e.isKilled ? STOPPING_MS : ENDING_MS);
+}
 
 /* Returns the server's crashes, and those of other containers.  Of the containers with --rm only servers count, not one-off commands. */
 function listCrashes(reported, running, departed) {
 	const isReplaced = e => running.some(c => !c.node && !c.gone && (c.id === e.ID || c.name === e.Name));
 	const wasServer = e => departed.some(c => c.id === e.ID && c.wasServer);
-	const isCrash = e => e.ExitStatus && !wasStoppedOnPurpose(e) && (!e.isRemoved || e.isAutoRemoved && wasServer(e)) && Date.now() - e.noticedAt > ENDING_MS;
+	const isCrash = e => hasFailed(e) && !e.isOver && !isUndecided(e) && (!e.isRemoved || e.isAutoRemoved && wasServer(e));
 	return [...reported.filter(crash => crash.Status !== 'exited' || crash.StartError || !endings.get(crash.ID)?.isStopped),
 		...[...endings.values()].filter(e => isCrash(e) && !isReplaced(e) && !reported.some(crash => crash.ID === e.ID))];
 }
+
+/* Returns the crashes that a start has mended. */
+const listMendedCrashes = () => [...endings.values()].filter(e => e.isOver && hasFailed(e) && !crashes.some(crash => crash.ID === e.ID));
 
 function describeCrash(crash) {
 	if (crash.Status === 'running') return `has restarted ${crash.Restarts} times, last within a minute`;
@@ -61,7 +70,7 @@ const logsCommand = crash => !crash.StartError && !crash.isRemoved && `${crash.E
 /* Returns how the container of card @c has ended: { tag, cause, fix }. */
 function describeDeparture(c) {
 	const crash = crashes.find(o => o.ID === c.id), ending = crash || endings.get(c.id);
-	if (!ending) return { tag: 'left', cause: `${c.name} has left the network` };
+	if (!ending || ending.isOver) return { tag: 'left', cause: `${c.name} has left the network` };
 	if (!crash && wasStoppedOnPurpose(ending))
 		return ending.isRemoved ? { tag: 'removed', cause: `${c.name} was removed` } : { tag: 'stopped', cause: `${c.name} was stopped`, fix: `${ending.Engine} start ${shellWord(c.name)}` };
 	const tag = ending.Status !== 'exited' ? ending.StartError ? 'failed' : 'restarting' : ending.ExitStatus === BY_SIGNAL + SIGKILL ? 'killed' : `exited ${ending.ExitStatus}`;
@@ -78,6 +87,12 @@ function explainByDeparture(l) {
 		cause: `${l.to.name} has returned with the address ${l.to.ips[0]}, and ${l.from.name} still uses the old one, ${l.server}`,
 		fix: `Make ${l.from.name} look up the name again, for example by restarting it.`,
 	};
+}
+
+/* Returns a connection of card @c that is being refused, in words; otherwise nothing. */
+function describeRefusal(c) {
+	const l = links.find(o => o.from === c && o.failure?.isRefused);
+	return l && `before that, its connection to ${nameOfServer(l)} was refused`;
 }
 
 /*
@@ -100,7 +115,7 @@ function trackDepartures(running, isUnsure) {
 		if (time - (former.neededAt || former.at) > MEMORY_MS) formerHolders.delete(ip);
 	}
 	const departed = cards.filter(c => isContainer(c) && !c.node && c.network !== NO_NETWORK && !ids.has(c.id) && !findSuccessor(c) && !(isUnsure && c.engine && !c.leftAt));
-	for (const c of departed) Object.assign(c, { leftAt: c.leftAt || time, ports: [], listens: null, gone: false, isClosed: false });
+	for (const c of departed) Object.assign(c, { leftAt: c.leftAt || time, lastRefusal: c.leftAt ? c.lastRefusal : describeRefusal(c), ports: [], listens: null, gone: false, isClosed: false });
 	const isNeeded = c => crashes.some(crash => crash.ID === c.id) || links.some(l => l.failure && l.to === c);
 	const recent = departed.filter(c => time - c.leftAt < DEPARTED_MS).sort((a, b) => b.leftAt - a.leftAt).slice(0, MAX_DEPARTED);
 	return [departed.filter(c => recent.includes(c) || isNeeded(c)), returned];

@@ -36,7 +36,7 @@ const isPlainName = name => /^\w[\w.-]*$/.test(name);
 function whyName(c) {
 	if (c === outside || c.id === 'host') return c.id;
 	const isTaken = ['host', 'localhost', 'outside'].includes(c.name) || cards.some(o => !o.node && !o.service && !o.leftAt && o.id !== c.id && [o.name, o.id].includes(c.name));
-	return !isTaken && isPlainName(c.name) ? c.name : shortId(c.id);
+	return !isTaken && isPlainName(c.name) ? c.name : c.id.endsWith('@') ? c.netns : shortId(c.id);
 }
 
 /* Parses "8080->80/tcp".  The port is dead if the container is known to listen on no port of the target range.  SCTP's sockets are not read. */
@@ -69,13 +69,13 @@ function knownPorts(c) {
 function makeCards(rows, time = Date.now()) {
 	const old = new Map(cards.map(c => [c.key, c]));
 	return rows.map(r => {
-		const id = r.ID || r.Name || '', key = [id, r.Network, r.Interface, r.Node].join(' '), card = old.get(key) || { key };
+		const id = r.ID || r.Name || '', key = [id, r.Network, r.Interface, r.Node, r.IsThisHost].join(' '), card = old.get(key) || { key };
 		const listens = r.Listens === undefined ? card.listens : r.Listens, ips = (r.Addresses || []).map(withoutPrefix);
 		/* A container that is starting may have its address before its namespace, and so no age. */
 		const ageMs = r.AgeMs ?? (!r.Node && ips.some(ip => endpoints.has(ip) || formerHolders.has(ip)) ? 0 : Infinity);
 		const since = String(ips) === String(card.ips) && !card.leftAt ? card.since : time - ageMs - CLOCK_SLACK_MS;
 		return Object.assign(card, {
-			id: id + (r.Node ? '@' + r.Node : ''), engineId: id, run: `${id} ${r.NetNS}`, name: shortId(r.Name || '') || id.slice(0, 12) || 'unnamed', names: r.Names,
+			id: id + (r.Node || !r.IsThisHost && ['host', 'outside'].includes(id) ? '@' + (r.Node || '') : ''), engineId: id, run: `${id} ${r.NetNS}`, netns: r.NetNS, name: shortId(r.Name || '') || id.slice(0, 12) || 'unnamed', names: r.Names,
 			network: r.Network || 'unknown network', node: r.Node || '', engine: r.Engine || '', project: r.Project || '', composeService: r.Service || '',
 			hostInterface: r.HostInterface, ips, since, leftAt: 0, ports: unique(r.Ports || []).sort(naturalOrder).map(p => parsePort(p, listens)), listens, service: r.ClusterService,
 			gone: r.Status === 'gone', silent: r.Status === 'silent', isClosed: listens === null && r.Status === 'alive',
@@ -94,14 +94,16 @@ const findConnections = () => unique([...sockets.keys(), ...failures.keys()]).fl
 	const from = findHolder(client, at, isOpen), to = findHolder(server, at, isOpen, failure);
 	/* A resolver asks its upstream for the name of a container that has left, and the list is not what is wrong then. */
 	const isOfDeparted = port === '0/dns' && cards.some(c => c.leftAt && [c.name, c.composeService, ...dnsNames(c)].includes(server));
-	return from && to && !(failure && from.leftAt) && !isOfDeparted ? { key, client, server, port: port === '0/dns' ? '' : port, from, to } : [];
+	/* A client that has crashed may have done so because of the list. */
+	const isOfPast = failure && from?.leftAt && !(failure.list && hasFailed(endings.get(from.id)));
+	return from && to && !isOfPast && !isOfDeparted ? { key, client, server, port: port === '0/dns' ? '' : port, from, to } : [];
 });
 
 /* Returns a row for this host on each network where it talks to a container, as a web server in front of containers does. */
 function hostRows(connections) {
 	const own = connections.flatMap(c => [[c.client, c.from, c.to], [c.server, c.to, c.from]]).filter(([ip, end, peer]) => end === outside && hostAddresses.has(ip) && peer !== outside);
 	return [...groupBy(own, ([, , peer]) => peer.network)].map(([Network, ends]) => (
-		{ ID: 'host', Name: 'this host', Network, Addresses: unique(ends.map(([ip]) => ip)).sort(naturalOrder) }));
+		{ ID: 'host', IsThisHost: true, Name: 'this host', Network, Addresses: unique(ends.map(([ip]) => ip)).sort(naturalOrder) }));
 }
 
 /* Returns the links of @connections.  Machines outside share a link, except for servers that fail.  @hosts: the cards of this host */

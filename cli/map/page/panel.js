@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* panel - the selection: shows one container, or tests the connection between two with `heddle why` */
 const MAX_PORTS = 12;
+const PORT_PATTERN = '([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])(/(tcp|udp))?';
 
 let chosen = null; /* the selected card */
 let tested = null; /* or the selected pair: { from, to, port, state, again() } */
@@ -135,7 +136,7 @@ function refreshPanel() {
 /* Returns a form with a button for each known port and the current one, and a field for any other. */
 function drawPortChoice(from, to, current) {
 	const ports = unique([...(from === outside ? publishedPorts(to) : knownPorts(to)).slice(0, MAX_PORTS), current].filter(Boolean));
-	const field = Object.assign(el('input'), { placeholder: ports.length ? 'other' : 'number', pattern: '[0-9]{1,5}(/(tcp|udp))?', required: true, title: 'a port, such as 5432 or 53/udp' });
+	const field = Object.assign(el('input'), { placeholder: ports.length ? 'other' : 'number', pattern: PORT_PATTERN, required: true, title: 'a port from 1 to 65535, such as 5432 or 53/udp' });
 	const form = el('form', '', el('span', 'faint', 'Port'),
 		ports.map(port => Object.assign(button('', () => testPair(from, to, port), port), { ariaPressed: String(port === current) })), field, el('button', '', 'Try'));
 	field.setAttribute('aria-label', 'Port to try');
@@ -198,12 +199,19 @@ async function askWhy(from, address, port, byName) {
 
 /* Runs `heddle why` from card @from to @address and @port, and shows the answer.  If the address works, it also tries @byName, unless that is null. */
 async function probe(title, from, address, port, byName, controls) {
-	const show = (...inside) => title.isConnected && showPanel(title, inside, controls);
+	const hadFocus = $('panel').contains(document.activeElement) && document.activeElement.matches('input');
+	const show = (...inside) => {
+		if (!title.isConnected) return;
+		showPanel(title, inside, controls);
+		if (hadFocus && document.activeElement === document.body) $('panel').querySelector('input')?.focus();
+	};
 	const showAnswer = (answer, asked) => show(drawAnswer(answer), el('p', 'faint', `Tested at ${new Date().toLocaleTimeString()}.`), el('h3', '', 'The same in a terminal'), drawCommand(`heddle why ${shellWord(whyName(from))} ${shellWord(asked)}`));
 	showPanel(title, el('p', 'faint', 'Sending a probe …'));
 	try {
 		const answer = await askWhy(from, address, port, byName);
 		showAnswer(answer, answer.target);
+		for (const l of links.filter(o => isBroken(o) && o.from.id === from.id && String(findDialled(o).slice(0, 2)) === String([address, port])))
+			if (answer.result === 'fault') rememberDiagnosis(l, answer);
 		if (answer.result !== 'connects' || !byName) return;
 		const named = await request('/why', whyName(from), byName.target);
 		if (named.result === 'fault') showAnswer({ ...named, verdict: `It connects by its address, but not by its name, ${byName.name}.` }, byName.target);

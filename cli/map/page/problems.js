@@ -7,12 +7,19 @@
  */
 const MAX_DIAGNOSES = 10, DIAGNOSIS_MS = 120000; /* `heddle why` runs unasked for so many failing links, and again after this time */
 const MAX_RUNNING_DIAGNOSES = 2; /* a browser opens six connections to a server, and the refresh needs one */
+const UNOWNED_CAUSES = ['ADDRESS_FREE', 'SUBNET_OF_ENGINE', 'SUBNET_OF_LAN', 'NOTHING_THERE'], ENDED_CAUSES = ['STOPPED', 'CRASHED', 'KEEPS_RESTARTING'];
 const LEVELS = ['error', 'warning', 'unseen', 'note', 'blocked'];
 
 const diagnoses = new Map(); /* by a link's key: { at, cause, fix } */
 let problems = [], brokenCards = new Set(), runningDiagnoses = 0;
 
 const linkOrder = (a, b) => naturalOrder(a.from.name, b.from.name) || naturalOrder(a.to.name, b.to.name) || naturalOrder(a.key, b.key);
+
+/* An answer that only says that one of the link's containers has just ended is dropped.  The next refresh shows that, or else it is asked again. */
+function rememberDiagnosis(l, answer) {
+	const isOfEnd = l.to !== outside && UNOWNED_CAUSES.includes(answer.causeId) || ENDED_CAUSES.includes(answer.causeId) && answer.cause.startsWith(l.from.name + ' ');
+	diagnoses.set(l.key, isOfEnd ? { at: Date.now() - DIAGNOSIS_MS + UNANSWERED_MS } : { ...answer, at: Date.now() });
+}
 
 /* Returns the cause and fix of a failing link as far as they are known, and asks for them when that is due. */
 function diagnose(l) {
@@ -23,7 +30,7 @@ function diagnose(l) {
 		askWhy(l.from, ...findDialled(l)).finally(() => runningDiagnoses--).then(answer => {
 			/* A free address refuses nothing: its container has exited before a refresh saw it. */
 			if (l.failure.isRefused && answer.causeId === 'ADDRESS_FREE') l.failure.until = 0;
-			else diagnoses.set(l.key, { ...answer, at: Date.now() });
+			else rememberDiagnosis(l, answer);
 			draw();
 		}, () => {}); /* the entry stays without a cause, and a click on it shows the error */
 	}
@@ -63,11 +70,13 @@ const findBrokenCards = () => cards.flatMap(c => [
 ].flat());
 
 /* A container in a restart loop counts as recovered while it runs and listens on a port. */
-const findCrashes = () => [...crashes].sort((a, b) => naturalOrder(a.Name, b.Name)).map(crash => {
+const findCrashes = () => [...crashes, ...listMendedCrashes()].sort((a, b) => naturalOrder(a.Name, b.Name)).map(crash => {
 	const own = cardsById.get(crash.ID) || [], fix = logsCommand(crash);
+	if (crash.isOver) return { level: 'note', text: `${crash.Name} ${describeCrash(crash)}, and is up again.`, fix };
 	if (crash.Status === 'running' && own.some(c => Object.keys(c.listens || {}).length))
 		return { level: 'note', text: `${crash.Name} is up again after ${crash.Restarts} restarts.`, fix };
-	return { text: `${crash.Name} ${describeCrash(crash)}.`, cause: crash.StartError || crash.OutOfMemory && 'it ran out of memory', fix, cards: own };
+	const refusal = own.find(c => c.leftAt && c.lastRefusal)?.lastRefusal;
+	return { text: `${crash.Name} ${describeCrash(crash)}${refusal ? '; ' + refusal : ''}.`, cause: crash.StartError || crash.OutOfMemory && 'it ran out of memory', fix, cards: own };
 });
 
 /* Returns the hosts that are down or lose packets, and doctor's findings.  Those about a host that is down join its entry. */
@@ -109,7 +118,7 @@ function findProblems() {
 function summarize(count) {
 	if (staleReason) return ['', 'The current state is unknown.'];
 	if (count) return ['no', plural(count, 'problem')];
-	if (awaited.size) return ['faint', 'Checking …'];
+	if (awaited.size || [...endings.values()].some(isUndecided)) return ['faint', 'Checking …'];
 	return problems.some(p => p.level === 'unseen') ? ['', 'No problem found, but the map is incomplete.'] : ['yes', 'No failing connection or crash seen.'];
 }
 

@@ -5,7 +5,8 @@ const OVERDUE_MS = 10000; /* if a refresh takes longer, the page counts as stale
 const NETWORKS_WAIT_MS = 3000; /* then a refresh goes on without the networks, for which an engine may take long */
 const SILENCE_MS = 3000; /* without a line of /refused from another tab for so long, this one reads it */
 const MAX_PAUSES = 5; /* a slow step lengthens its pause at most so many times */
-const REFRESH_SHARE = 30, DOCTOR_SHARE = 100; /* pauses are so many times as long as the work, which keeps the server under 5 % of a CPU */
+const DOCTOR_SHARE = 100; /* doctor's pauses are so many times as long as its work */
+const WORK_SHARE = .04, MAX_WORK_CREDIT_MS = 6000; /* of a CPU, for the server's refreshes, without dockerd's part; savings pay for bursts */
 const SCAN_SHARE = .015, MAX_SCAN_CREDIT_MS = 300; /* of a CPU, for reading the sockets */
 const MAX_READ_CARDS = 200, MAX_READ_NETWORKS = 32; /* per refresh; the server takes no more names */
 
@@ -13,7 +14,7 @@ const awaited = new Set(['/now', '/networks', '/nodes', '/doctor']); /* sources 
 const unseen = new Map(); /* by source: sentences on what the map cannot see */
 const readAt = new Map(); /* by network: when its sockets were last read */
 let cluster = { nodes: [], hasTunnel: false, rows: [] }; /* the next refresh draws all of it at once */
-let scanCreditMs = MAX_SCAN_CREDIT_MS, scanMsPerCard = 0, refusalsAt = Date.now();
+let workCreditMs = MAX_WORK_CREDIT_MS, scanCreditMs = MAX_SCAN_CREDIT_MS, scanMsPerCard = 0, refusalsAt = Date.now();
 let staleReason = '', refreshedAt = 0, networksAt = 0, networksFor = '', isLoadingNetworks = false, isKeyRejected = false, hurryRefresh = () => {};
 
 const fetchRoute = (path, signal) => fetch(path, { signal, headers: { 'X-Heddle-Key': location.hash.slice(1) } });
@@ -59,21 +60,18 @@ function setStale(reason) {
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
 
 /*
- * Runs @step for ever while the page is visible, with a pause of at least @pause ms, and of @share times as long as it takes.
- * The shorter of the last two runs counts, as one stalled connection says nothing about the server's load.  A promise of @hurry() ends
- * the part of the pause that is beyond @pause.
+ * Runs @step for ever while the page is visible, with a pause of at least @pause ms.  The step may return a longer one.  A promise of
+ * @hurry() ends the part of the pause that is beyond @pause.
  */
-async function repeat(step, pause, share, hurry = () => new Promise(() => {})) {
-	let previous = 0;
+async function repeat(step, pause, hurry = () => new Promise(() => {})) {
 	while (!isKeyRejected) {
 		while (document.hidden) await new Promise(resolve => document.addEventListener('visibilitychange', resolve, { once: true }));
-		const began = performance.now(), hurried = hurry();
-		await step();
-		const took = performance.now() - began;
-		await Promise.all([sleep(pause), Promise.race([hurried, sleep(Math.min(MAX_PAUSES * pause, share * Math.min(took, previous)))])]);
-		previous = took;
+		const hurried = hurry(), wanted = await step() || 0;
+		await Promise.all([sleep(pause), Promise.race([hurried, sleep(Math.min(MAX_PAUSES * pause, wanted))])]);
 	}
 }
+
+const drawAge = () => update($('age'), refreshedAt && `updated ${Math.floor((Date.now() - refreshedAt) / 1000)} s ago`);
 
 /* Runs @load.  Until it next succeeds, its failure is listed as something that the map cannot see. */
 async function loadSource(source, what, load) {
@@ -113,33 +111,39 @@ function payForScan({ scanMs = 0, containers = [] }, elapsed) {
 	scanCreditMs = Math.min(MAX_SCAN_CREDIT_MS, scanCreditMs + elapsed * SCAN_SHARE) - (refreshedAt ? scanMs : 0);
 }
 
-/* Reloads the networks if the containers have changed, and otherwise now and then, for their allow-lists. */
+/* Reloads the networks if the containers or the blocked connections have changed, and otherwise now and then, for their allow-lists. */
 async function loadNetworks(rows) {
-	const containers = rows.map(r => r.ID + r.Network).join();
+	const containers = [...rows.map(r => r.ID + r.Network), links.filter(l => l.failure?.list).length].join();
 	if (isLoadingNetworks || networksAt && containers === networksFor && Date.now() - networksAt < NETWORKS_MS) return;
 	isLoadingNetworks = true;
 	await loadSource('/networks', 'read the networks', async () => { networks = new Map((await request('/networks')).map(net => [net.Name, net])); });
 	[networksAt, networksFor, isLoadingNetworks] = [Date.now(), containers, false];
 }
 
+/* Returns the pause that the server's work calls for.  The network's delay does not count. */
 async function refresh() {
 	const overdue = setTimeout(() => setStale('heddle map does not respond'), OVERDUE_MS), read = chooseNetworksToRead();
 	try {
-		const now = await request('/now', ...read), time = Date.now();
+		const now = await request('/now', ...read), time = Date.now(), { workMs = 0, containers = [] } = now;
 		for (const name of read) readAt.set(name, time);
-		await Promise.race([loadNetworks(now.containers || []), sleep(NETWORKS_WAIT_MS)]);
+		const loaded = loadNetworks(containers);
+		if (!networksAt || containers.some(r => !networks.has(r.Network))) await Promise.race([loaded, sleep(NETWORKS_WAIT_MS)]);
+		workCreditMs = Math.min(MAX_WORK_CREDIT_MS, workCreditMs + (time - refreshedAt) * WORK_SHARE) - workMs;
+		workCreditMs = Math.max(-MAX_PAUSES * REFRESH_MS * WORK_SHARE, workCreditMs);
 		takeSnapshot(now, cluster, read, time);
 		payForScan(now, time - refreshedAt);
 		unseen.set('/now', now.unseen || []);
 		unseen.set('/refused', time - refusalsAt > OVERDUE_MS ? 'Refused connections are not shown, as their reports do not arrive. A proxy may be buffering them.' : []);
-		awaited.delete('/now');
+		if (!now.lacksHistory) awaited.delete('/now');
 		refreshedAt = time;
+		drawAge();
 		draw();
 		setStale('');
 	} catch (e) {
 		setStale(e.isUnreachable || isKeyRejected ? e.message : `Cannot read the containers: ${e.message}`);
 	}
 	clearTimeout(overdue);
+	return -workCreditMs / WORK_SHARE;
 }
 
 /* Shows a line of /refused.  A first refusal of an unknown client with a private address may be that of a new container. */
@@ -184,9 +188,12 @@ async function watchRefusals() {
 	}
 }
 
+/* Returns the pause that its duration calls for. */
 async function runDoctor() {
+	const began = Date.now();
 	await loadSource('/doctor', 'run heddle doctor', async () => { findings = (await request('/doctor')).filter(f => f.finding); });
 	draw();
+	return DOCTOR_SHARE * (Date.now() - began);
 }
 
 /* ---- the cluster, as this host's netd knows it ---- */
@@ -242,11 +249,14 @@ showPanel();
 drawProblems();
 
 watchRefusals();
+setInterval(drawAge, 1000);
 let hasStarted = false;
 repeat(async () => {
-	await refresh();
-	if (hasStarted || !refreshedAt) return;
-	hasStarted = true;
-	repeat(refreshCluster, CLUSTER_MS, 0);
-	repeat(runDoctor, DOCTOR_MS, DOCTOR_SHARE);
-}, REFRESH_MS, REFRESH_SHARE, () => new Promise(resolve => { hurryRefresh = resolve; }));
+	const pause = await refresh();
+	if (!hasStarted && refreshedAt) {
+		hasStarted = true;
+		repeat(refreshCluster, CLUSTER_MS);
+		repeat(runDoctor, DOCTOR_MS);
+	}
+	return pause;
+}, REFRESH_MS, () => new Promise(resolve => { hurryRefresh = resolve; }));

@@ -87,6 +87,7 @@ function handleKey(e) {
 		selectFirstMatch();
 	} else if (e.key === 'Escape') {
 		$('find').value = '';
+		$('find').blur();
 		pendingSelection = null;
 		select(null);
 		draw();

@@ -279,6 +279,24 @@ def test_crashes(page):
     equal(page.texts("#summary, #news li.note b, .card.bad"), ["No failing connection or crash seen.", "shop-db-1 is up again after 4 restarts."])
 
 
+def test_crash_before_the_page_was_opened(page):
+    host = shop()
+    host.container("host", ["shop_back"], ID="host")
+    db, = (row for row in host.now["containers"] if row["Name"] == "shop-db-1")
+    host.now["containers"].remove(db)
+    died = {"Engine": "docker", "ID": db["ID"], "Name": "shop-db-1", "Action": "die", "ExitStatus": 143, "AgeMs": 240000}
+    host.now["lacksHistory"] = True
+    page.open(host)
+    wait_for(lambda: page.js("awaited.size") == 1, "all other sources")
+    equal(page.texts("#summary"), ["Checking …"])
+    assert "host" in page.texts(".card b") and page.texts("#age")[0].startswith("updated ")
+    host.now.update(lacksHistory=False, events=[died])
+    page.wait("#news li.error", "shop-db-1 has exited with status 143. Check: docker logs shop-db-1")
+    host.now.update(containers=[*host.now["containers"], db], events=[died, {**died, "Action": "start", "ExitStatus": 0, "AgeMs": 0}])
+    page.wait("#news li.note", "shop-db-1 has exited with status 143, and is up again. Check: docker logs shop-db-1")
+    equal(page.texts("#summary"), ["No failing connection or crash seen."])
+
+
 def test_container_that_leaves(page):
     host = shop()
     rows = {row["Name"]: row for row in host.now["containers"]}
@@ -289,7 +307,8 @@ def test_container_that_leaves(page):
         host.now["containers"].remove(row)
         address = row["Addresses"][0].split("/")[0]
         host.now["links"] = {key: [0, 0, 0, 9, 30000] if address in key.split() else value for key, value in host.now["links"].items()}
-        host.now["events"] += [{"Engine": "docker", "ID": row["ID"], "Name": row["Name"], "Action": action, "ExitStatus": 137 * (action == "die")}
+        host.now["events"] += [{"Engine": "docker", "ID": row["ID"], "Name": row["Name"], "Action": action, "ExitStatus": 137 * (action == "die"),
+                                "AgeMs": 6000}
                                for action in actions]
 
     host.now["events"] = []
@@ -521,7 +540,7 @@ def test_search_among_300(page):
     equal(page.each(".card", place_of_cards), before)
     page.picture("300-selected")
 
-    page.type(ESCAPE + "t7-svc-2")
+    page.type(ESCAPE + "/t7-svc-2")
     equal(page.texts("#matches"), ["7 matches"])
     equal(page.texts(".card b"), [f"t7-svc-{number}" for number in (2, *range(20, 26))])
     equal(page.each(".card", "e.getBoundingClientRect().top > 0 && e.getBoundingClientRect().bottom < innerHeight"), [True] * 7)

@@ -113,6 +113,12 @@ check_lists() {
 	[[ $fix == 'heddle network update --allow-egress-add pay.example agents' ]]
 	engine kill agent
 	engine rm agent
+
+	# A client that exits when it is refused keeps the entry, and so the command.
+	start quitter agents 'sleep 5; nc -w 1 shop.example 443; exit 1'
+	wait_for page_shows '#news' 'quitter has exited with status 1'
+	page_shows '#blocked' 'does not let quitter resolve shop.example'
+	engine rm quitter
 }
 
 check_departures() {
@@ -149,8 +155,25 @@ check_departures() {
 	picture stopped
 }
 
+# The server is newer than the crashes.
+crash_before_map() {
+	start early none 'exit 143'
+	start mended none '[ -e /again ] || { : >/again; exit 139; }; exec sleep 3000' --restart on-failure
+	wait_for engine exec mended true
+}
+
+check_early_crashes() {
+	wait_for page_shows '#news li.error' "early has exited with status 143. Check: $ENGINE logs early"
+	wait_for page_shows '#news li.note' 'mended has exited with status 139, and is up again.'
+	picture early
+	engine rm early
+	wait_for is_green
+}
+
 check_map() {
+	crash_before_map
 	open_map
+	check_early_crashes
 	check_refusals
 	check_lists
 	check_departures

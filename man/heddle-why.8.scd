@@ -28,6 +28,8 @@ It connects: a machine outside → web (192.0.2.10), in 0.2 ms.
 *heddle why* tests one connection and prints the first cause that explains its failure, with a suggested fix on the next line. Words in capitals,
 such as NETWORK, are placeholders for you to fill in. One problem can hide another, so run the command again after applying the fix.
 Further lines on stderr say to whom a command opens something, whether a restart or a reboot undoes it, and which traffic it interrupts.
+A firewall rule names the bridge of a heddle network where it can. One that names a container subnet needs that subnet to be fixed: Docker may
+give it to another Compose project.
 
 ## Verdicts
 

@@ -13,8 +13,8 @@
 #include "lib/firewall/ports/port-relay-policy.h"
 #include "lib/kernel/addr.h"
 
-/* One with which the host reaches the Internet or its site, and is reached.  @ret: unset: none */
-static int find_host_ipv6_address(struct doctor *d, struct ip_addr *ret, struct err *e)
+/* An address with which the host reaches the Internet or its site, and is reached.  @ret: unset: none */
+static int find_host_address(struct doctor *d, uint8_t family, struct ip_addr *ret, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 	int r = addr_list_all(d->route_nl, 0, &all, e);
@@ -24,40 +24,49 @@ static int find_host_ipv6_address(struct doctor *d, struct ip_addr *ret, struct 
 		const struct ip_addr *ip = &all.list[i].net.addr;
 		char ifname[IF_NAMESIZE];
 
-		if (ip->family == AF_INET6 && all.list[i].scope == RT_SCOPE_UNIVERSE &&
+		if (ip->family == family && all.list[i].scope == RT_SCOPE_UNIVERSE &&
 		    !addr_is_anycast(&all.list[i]) &&
 		    if_indextoname((unsigned int)all.list[i].ifindex, ifname) &&
-		    is_address_for_visitors(&d->store, ip, ifname))
+		    is_address_for_visitors(&d->store, ip, ifname) &&
+		    (family == AF_INET6 || !is_on_container_bridge(&d->store, ip)))
 			*ret = *ip;
 	}
 
 	return r;
 }
 
-/* Return: the first port of @ep that a forward rule would close to IPv6 clients, or 0. */
-static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory_endpoint *ep,
-					const struct ip_addr *host_ipv6)
+/*
+ * Return: the first port of @ep that a forward rule would close to IPv6 clients, or 0.  @is_unrelayed: instead, one
+ * that is closed to them because the network does not ask for the relay.
+ */
+static uint16_t find_closed_ipv6_port(struct doctor *d, const struct inventory_endpoint *ep,
+				      const struct ip_addr *host_ipv6, bool is_unrelayed)
 {
 	size_t n = 0;
 	AUTO_FREE struct port_mapping *ports = inventory_published_ports(ep, &n);
 
 	for (size_t i = 0; i < n; i++) {
-		const struct relay_client client = { .proto = ports[i].proto,
-						     .dst = ip_is_unspecified(&ports[i].host_ip)
-								    ? *host_ipv6
-								    : ports[i].host_ip,
-						     .published_port = ports[i].host_port,
-						     .is_from_outside_host = true };
+		struct relay_client client = { .proto = ports[i].proto,
+					       .dst = ip_is_unspecified(&ports[i].host_ip)
+							      ? *host_ipv6
+							      : ports[i].host_ip,
+					       .published_port = ports[i].host_port,
+					       .is_from_outside_host = true };
 		struct relay_target target;
+		int r;
 
 		if (ports[i].host_ip.family != AF_INET6)
 			continue;
 		/* The ports of one container are alike, and may be thousands. */
-		if (relay_find_container_target(d->nft, d->route_nl, &client, true, &target) ==
-			    -EPERM &&
-		    target.ip.family == AF_INET)
-			return client.published_port;
-		return 0;
+		r = relay_find_container_target(d->nft, d->route_nl, &client, true, &target);
+		if (is_unrelayed && r != -EACCES)
+			return 0;
+		client.assumes_relay_auto = is_unrelayed;
+		if (is_unrelayed)
+			r = relay_find_container_target(d->nft, d->route_nl, &client, true,
+							&target);
+
+		return r == -EPERM && target.ip.family == AF_INET ? client.published_port : 0;
 	}
 
 	return 0;
@@ -66,9 +75,11 @@ static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory
 int doctor_check_ipv6_port_relay(struct doctor *d, struct err *e)
 {
 	char chain[FORWARD_FILTER_STRLEN];
-	struct ip_addr host_ipv6;
-	int r = find_host_ipv6_address(d, &host_ipv6, e);
+	struct ip_addr host_ipv4, host_ipv6;
+	int r = find_host_address(d, AF_INET6, &host_ipv6, e);
 
+	if (r >= 0)
+		r = find_host_address(d, AF_INET, &host_ipv4, e);
 	if (r < 0 || !ip_is_set(&host_ipv6) || !d->nft)
 		return r;
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
@@ -77,7 +88,9 @@ int doctor_check_ipv6_port_relay(struct doctor *d, struct err *e)
 
 		if (ep->state != INVENTORY_ALIVE)
 			continue;
-		port = find_ipv6_filtered_port(d, ep, &host_ipv6);
+		if (!ip_is_set(&host_ipv4) && find_closed_ipv6_port(d, ep, &host_ipv6, true))
+			doctor_report(d, CAUSE_HOST_WITHOUT_IPV4, ep->network);
+		port = find_closed_ipv6_port(d, ep, &host_ipv6, false);
 		if (port == 0)
 			continue;
 		/* The rules are searched only if some rule could close a port. */

@@ -3,6 +3,7 @@
 #include "host/why/address-owner.h"
 
 #include <stdio.h>
+#include <net/if.h>
 #include <string.h>
 
 #include "host/attachments/result-cache.h"
@@ -15,9 +16,11 @@
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/tunnel-ifname.h"
+#include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
 /* ---- attachments ------------------------------------------------------------------------------ */
@@ -92,6 +95,22 @@ bool is_address_for_visitors(const struct store *store, const struct ip_addr *ip
 
 	return !ip_is_link_local(ip) && !is_heddle_tunnel_ifname(ifname) &&
 	       !engine_bridge_has_prefix(BRIDGE_OF_ANY & ~BRIDGE_OF_NERDCTL, ifname);
+}
+
+bool is_on_container_bridge(const struct store *store, const struct ip_addr *ip)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	char ifname[IFNAMSIZ];
+
+	for (const struct network *net = store->networks; net < store->networks + store->n_networks;
+	     net++)
+		if (net->origin == NETWORK_OURS && network_is_bridge(net) &&
+		    network_find_subnet(net, ip))
+			return !net->has_preexisting_bridge;
+
+	return nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+	       if_indextoname((unsigned int)route_find_connected_link(nl, ip, NULL), ifname) &&
+	       (is_heddle_ifname(ifname) || engine_bridge_has_name(BRIDGE_OF_ANY, ifname));
 }
 
 bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool must_own_address)
@@ -181,4 +200,59 @@ bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct 
 	snprintf(ret->name, sizeof(ret->name), "%.127s", name);
 
 	return ret->is_container;
+}
+
+bool is_on_host_subnet(const struct ip_addr *ip, struct ip_net *ret)
+{
+	AUTO(addr_list_clear) struct addr_list host_addrs = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+
+	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
+		(void)addr_list_all(nl, 0, &host_addrs, NULL);
+	for (size_t i = 0; i < host_addrs.count; i++)
+		if (ip_net_contains(&host_addrs.list[i].net, ip)) {
+			*ret = (struct ip_net){ ip_net_first(&host_addrs.list[i].net),
+						host_addrs.list[i].net.len };
+			return true;
+		}
+
+	return false;
+}
+
+static bool has_rootless_container(const struct why *w, const struct network *net)
+{
+	for (size_t i = 0; i < w->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = w->inventory.endpoints[i];
+
+		if (ep->cache_entry && cache_entry_owner_uid(ep->cache_entry) &&
+		    strcmp(ep->network, net->name) == 0)
+			return true;
+	}
+
+	return false;
+}
+
+bool find_container_subnet(const struct why *w, const struct ip_addr *ip, struct ip_net *ret)
+{
+	const struct network *net = find_network_by_ip(w, ip);
+	AUTO(nl_closep) struct nl *nl = NULL;
+	char bridge[IFNAMSIZ];
+
+	if (net && (net->has_preexisting_bridge || !driver_options_get(net).icc ||
+		    has_rootless_container(w, net)))
+		return false;
+	if (net && net->scope == NETWORK_SWARM) {
+		*ret = network_find_subnet(net, ip)->subnet;
+		return true;
+	}
+
+	if (!is_on_host_subnet(ip, ret) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    !if_indextoname((unsigned int)route_find_connected_link(nl, ip, NULL), bridge))
+		return false;
+	if (net && net->origin == NETWORK_OURS)
+		return strcmp(net->driver, "bridge") == 0;
+
+	/* A bridge of another name may be the LAN's. */
+	return engine_bridge_has_name(BRIDGE_OF_ANY, bridge) ||
+	       (is_heddle_ifname(bridge) && host_has_link_for_ip("bridge", ip, false));
 }

@@ -5,6 +5,7 @@
 
 struct inventory_endpoint;
 struct ip_addr;
+struct ip_net;
 struct network;
 struct store;
 struct why;
@@ -27,5 +28,11 @@ bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct 
 /* Whether other machines may use this host's address @ip.  @ifname: its interface, or "" */
 bool is_address_for_visitors(const struct store *store, const struct ip_addr *ip,
 			     const char *ifname);
+/* Whether @ip is on a bridge that heddle or an engine has created for containers. */
+bool is_on_container_bridge(const struct store *store, const struct ip_addr *ip);
+/* Whether @ip is in the subnet of one of this host's addresses.  @ret: that subnet. */
+bool is_on_host_subnet(const struct ip_addr *ip, struct ip_net *ret);
+/* Whether @ip is in a subnet that has only root's containers, which reach each other anyway.  @ret: that subnet. */
+bool find_container_subnet(const struct why *w, const struct ip_addr *ip, struct ip_net *ret);
 
 #endif

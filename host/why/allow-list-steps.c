@@ -173,6 +173,22 @@ void note_ingress_list(struct why *w)
 		(void)why_blame(w, CAUSE_LIST_DEPENDS_ON_CLIENT, net->name);
 }
 
+/* Blames @cause, whose fix adds or removes @entry. */
+static bool blame_entry(struct why *w, enum cause cause, const struct network *net,
+			enum allow_direction direction, const struct allow_entry *entry)
+{
+	struct fix_traits traits = { FIX_COMMAND, .opening = direction == ALLOW_INGRESS
+								     ? OPENS_INGRESS
+								     : OPENS_EGRESS };
+	char text[ALLOW_ENTRY_STRLEN];
+
+	if (cause == CAUSE_NOT_ON_ALLOW_LIST && ip_is_set(&entry->cidr.addr))
+		(void)ip_str(&entry->cidr.addr, traits.to.address);
+
+	return why_blame_as(w, traits, cause, allow_option_name(direction), net->name,
+			    allow_entry_format(entry, text));
+}
+
 /* The ingress @list has refused @flow, and not by an exception. */
 static bool blame_unlisted_client(struct why *w, const struct network *net,
 				  const struct allow_list *list, struct allow_flow flow)
@@ -187,7 +203,7 @@ static bool blame_unlisted_client(struct why *w, const struct network *net,
 	entry = allow_suggest_client_entry(list, &flow);
 	allow_entry_format(&entry, text);
 	if (!route_nl || !interface || entry.kind == ALLOW_DEV)
-		return why_blame(w, CAUSE_NOT_ON_ALLOW_LIST, OPTION_ALLOW_INGRESS, net->name, text);
+		return blame_entry(w, CAUSE_NOT_ON_ALLOW_LIST, net, ALLOW_INGRESS, &entry);
 	fault = tunnel_find_fault(route_nl, interface)
 			?: "is not the one by which this client arrives";
 
@@ -245,8 +261,8 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 		return blame_unlisted_dns_server(w, net, &f->peer,
 						 allow_entry_format(&entry, text));
 
-	return why_blame(w, exception ? CAUSE_ALLOW_LIST_EXCEPTS : CAUSE_NOT_ON_ALLOW_LIST, option,
-			 net->name, allow_entry_format(exception ?: &entry, text));
+	return blame_entry(w, exception ? CAUSE_ALLOW_LIST_EXCEPTS : CAUSE_NOT_ON_ALLOW_LIST, net,
+			   direction, exception ?: &entry);
 }
 
 /* Whether the egress list of @net would allow @f.  @name: has resolved to its peer; or NULL. */
@@ -321,6 +337,7 @@ bool diagnose_allow_list_rule(struct why *w)
 static bool blame_unlisted_name(struct why *w, const struct network *net, struct allow_entry entry)
 {
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
+	struct fix_traits traits = cause_get_fix_traits(CAUSE_NAME_NOT_ON_ALLOW_LIST);
 	char text[ALLOW_ENTRY_STRLEN];
 
 	entry.protocol = w->target_port ? w->proto : 0;
@@ -329,9 +346,11 @@ static bool blame_unlisted_name(struct why *w, const struct network *net, struct
 	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &list);
 	if (allow_list_relies_on_devices(&list))
 		entry = (struct allow_entry){ .kind = ALLOW_DNS };
+	else
+		traits.opening = OPENS_NAME;
 
-	return why_blame(w, CAUSE_NAME_NOT_ON_ALLOW_LIST, net->name,
-			 allow_entry_format(&entry, text));
+	return why_blame_as(w, traits, CAUSE_NAME_NOT_ON_ALLOW_LIST, net->name,
+			    allow_entry_format(&entry, text));
 }
 
 /* Ends the diagnosis of a logged refusal.  A container chooses the name in it, so only a plain one counts. */
@@ -377,11 +396,16 @@ json_t *why_explain_list_refusal(const struct host_conf *host_conf, const char *
 	    allow_refusals_need_all_attachments(net) &&
 	    inventory_load_attachments(host_conf, &w.store, &w.inventory, NULL) == 0)
 		allow_refusals_find_dnat_target(net, &w.inventory, &f);
-	if (net && blame_logged_event(&w, net, direction, &f, event))
-		answer = json_pack("{s:s, s:s, s:o, s:o, s:s*}", "Network", network, "List",
+	if (net && blame_logged_event(&w, net, direction, &f, event)) {
+		answer = json_pack("{s:s, s:s, s:o, s:o}", "Network", network, "List",
 				   allow_option_name(direction), "cause",
 				   escape_to_json_string(w.cause), "fix",
-				   escape_to_json_string(w.fix), "opens", fix_get_opening(w.fix));
+				   escape_to_json_string(w.fix));
+		w.fix_traits.to = (struct fix_match){
+			0
+		}; /* only an engine knows whether an address is fixed */
+		fix_add_effects(&w, answer);
+	}
 	inventory_clear_attachments(&w.inventory);
 	store_clear(&w.store);
 

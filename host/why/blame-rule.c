@@ -4,7 +4,7 @@
  *
  * A suggested fix accepts only this connection, also after its containers have restarted, and names its source. It
  * never opens a whole chain, stops a firewall or flushes rules.  If the chain drops everything else, a second rule
- * accepts the replies.
+ * accepts the replies.  Only a policy that cuts off all containers gets a rule for all of them.
  */
 #include "host/why/blame-rule.h"
 
@@ -12,27 +12,23 @@
 #include <limits.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter_ipv4.h>
-#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "host/attachments/result-cache.h"
+#include "host/networks/bridge.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/probe.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/engine-bridges.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/nft/table-names.h"
-#include "lib/kernel/addr.h"
-#include "lib/kernel/host-settings.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
-#include "lib/kernel/route.h"
-#include "lib/network/driver-options.h"
+#include "lib/names/zone-file.h"
 #include "lib/network/network.h"
 
 #define RULE_SHOWN 200 /* characters of a rule that may list thousands of addresses */
@@ -80,61 +76,6 @@ char *format_rule_text(const struct trace_drop *d)
 bool is_simulated_client(const struct why *w, const struct ip_addr *ip)
 {
 	return w->outside_client.is_client_ip_guessed && ip_equal(ip, &w->outside_client.client_ip);
-}
-
-bool is_on_host_subnet(const struct ip_addr *ip, struct ip_net *ret)
-{
-	AUTO(addr_list_clear) struct addr_list host_addrs = { 0 };
-	AUTO(nl_closep) struct nl *nl = NULL;
-
-	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
-		(void)addr_list_all(nl, 0, &host_addrs, NULL);
-	for (size_t i = 0; i < host_addrs.count; i++)
-		if (ip_net_contains(&host_addrs.list[i].net, ip)) {
-			*ret = (struct ip_net){ ip_net_first(&host_addrs.list[i].net),
-						host_addrs.list[i].net.len };
-			return true;
-		}
-
-	return false;
-}
-
-static bool has_rootless_container(const struct why *w, const struct network *net)
-{
-	for (size_t i = 0; i < w->inventory.n_endpoints; i++) {
-		const struct inventory_endpoint *ep = w->inventory.endpoints[i];
-
-		if (ep->cache_entry && cache_entry_owner_uid(ep->cache_entry) &&
-		    strcmp(ep->network, net->name) == 0)
-			return true;
-	}
-
-	return false;
-}
-
-bool find_container_subnet(const struct why *w, const struct ip_addr *ip, struct ip_net *ret)
-{
-	const struct network *net = find_network_by_ip(w, ip);
-	AUTO(nl_closep) struct nl *nl = NULL;
-	char bridge[IFNAMSIZ];
-
-	if (net && (net->has_preexisting_bridge || !driver_options_get(net).icc ||
-		    has_rootless_container(w, net)))
-		return false;
-	if (net && net->scope == NETWORK_SWARM) {
-		*ret = network_find_subnet(net, ip)->subnet;
-		return true;
-	}
-
-	if (!is_on_host_subnet(ip, ret) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    !if_indextoname((unsigned int)route_find_connected_link(nl, ip, NULL), bridge))
-		return false;
-	if (net && net->origin == NETWORK_OURS)
-		return strcmp(net->driver, "bridge") == 0;
-
-	/* A bridge of another name may be the LAN's. */
-	return engine_bridge_has_name(BRIDGE_OF_ANY, bridge) ||
-	       (is_heddle_ifname(bridge) && host_has_link_for_ip("bridge", ip, false));
 }
 
 const char *why_format_rule_address(const struct why *w, const struct ip_addr *ip,
@@ -185,26 +126,109 @@ struct trace_headers get_request_at_rule(const struct why *w, const struct trace
 	return request;
 }
 
-/* Whether the chain of @rule sees a packet before conntrack does. */
-static bool is_before_conntrack(const struct why *w, const struct suggested_rule *rule)
+/* Where the chain of a rule is attached.  The name is "" unless that is known to be an IP hook of this host. */
+struct hook {
+	char name[16];
+	bool is_before_conntrack;
+};
+
+static struct hook find_hook(const struct why *w, const struct suggested_rule *rule)
 {
+	static const char *const names[] = { "input", "forward", "output" };
 	const struct trace_drop *d = rule->traced_drop;
 	AUTO_FREE char *rules = NULL;
-	const char *hook;
+	struct hook hook = { 0 };
+	const char *text;
 	char priority[16];
 
-	if (d->family == NFPROTO_NETDEV || d->family == NFPROTO_BRIDGE ||
-	    strcmp(d->table, "raw") == 0)
-		return true;
-	if (w->is_caller_unprivileged || rule->exec_prefix || is_iptables_chain(d))
-		return false;
-	rules = list_rules_of_chain(d, "--numeric-priority");
-	if (!rules)
-		return false;
-	hook = strstr(rules, " hook prerouting ") ?: strstr(rules, " hook output ");
+	hook.is_before_conntrack = d->family == NFPROTO_NETDEV || d->family == NFPROTO_BRIDGE ||
+				   strcmp(d->table, "raw") == 0;
+	if (hook.is_before_conntrack || rule->exec_prefix)
+		return hook;
+	if (rule->tool == RULE_TOOL_UFW || is_iptables_chain(d)) {
+		for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+			if (rule->tool == RULE_TOOL_UFW ? !!strcasestr(d->chain, names[i])
+							: strcasecmp(d->chain, names[i]) == 0)
+				snprintf(hook.name, sizeof(hook.name), "%s", names[i]);
+		return hook;
+	}
+	if (!w->is_caller_unprivileged)
+		rules = list_rules_of_chain(d, "--numeric-priority");
+	text = strstr(rules ?: "", " hook ");
+	if (text && sscanf(text, " hook %15s priority %15s", hook.name, priority) == 2)
+		hook.is_before_conntrack = (strcmp(hook.name, "prerouting") == 0 ||
+					    strcmp(hook.name, "output") == 0) &&
+					   strtol(priority, NULL, 10) <= NF_IP_PRI_CONNTRACK;
 
-	return hook && sscanf(hook, " hook %*s priority %15s", priority) == 1 &&
-	       strtol(priority, NULL, 10) <= NF_IP_PRI_CONNTRACK;
+	return hook;
+}
+
+/* Return: the local bridge network of heddle whose subnet is the @match for @ip, or NULL. */
+static const struct network *find_matched_bridge(const struct why *w, const char *match,
+						 const struct ip_addr *ip)
+{
+	const struct network *net = find_network_by_ip(w, ip);
+	struct ip_net subnet;
+
+	if (net && net->scope == NETWORK_LOCAL && net->bridge_or_parent &&
+	    !network_get_vlan_id(net) && strchr(match, '/') && !is_simulated_client(w, ip) &&
+	    find_container_subnet(w, ip, &subnet))
+		return net;
+
+	return NULL;
+}
+
+/*
+ * Replaces the subnets and gateways of @rule by bridges.  A subnet can pass to another network, as when Compose
+ * creates two projects in another order.  A bridge's name cannot.
+ */
+static void match_bridges(const struct why *w, const char *hook,
+			  const struct trace_headers *request, struct suggested_rule *rule)
+{
+	const bool is_input = strcmp(hook, "input") == 0, is_output = strcmp(hook, "output") == 0;
+	const bool is_forward = strcmp(hook, "forward") == 0;
+	const struct network *from = find_matched_bridge(w, rule->saddr, &request->src);
+	const struct network *to = find_matched_bridge(w, rule->daddr, &request->dst);
+
+	if (from && (is_input || is_forward)) {
+		rule->iifname = from->bridge_or_parent;
+		rule->saddr = NULL;
+		if (is_input && network_find_subnet(from, &request->dst))
+			rule->daddr = NULL;
+	}
+	if (to && (is_output || is_forward)) {
+		rule->oifname = to->bridge_or_parent;
+		rule->daddr = NULL;
+		if (is_output && network_find_subnet(to, &request->src))
+			rule->saddr = NULL;
+	}
+}
+
+/* The rules of docs/nftables.md for a chain whose policy cuts off all containers.  Return: NULL if none applies. */
+static char *suggest_rule_for_all_networks(const struct why *w, const char *hook,
+					   const struct trace_headers *request,
+					   struct suggested_rule rule)
+{
+	const struct trace_drop *d = rule.traced_drop;
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct suggested_rule tcp;
+
+	if (!d->by_chain_policy || is_iptables_chain(d))
+		return NULL;
+	rule.inserts_before_drop = true;
+	if (strcmp(hook, "forward") == 0 &&
+	    netns_nl_open(w->host_netns, NETLINK_NETFILTER, &nl, NULL) == 0 &&
+	    ruleset_get_mark(nl, 0, &rule.mark, NULL) >= 0 && (d->mark & rule.mark))
+		return rule_format_command(&rule);
+	if (strcmp(hook, "input") != 0 || d->is_reply || !dns_is_server_address(&request->dst))
+		return NULL;
+	rule.daddr = cause_arg_ip(&request->dst);
+	rule.dport = request->dport;
+	tcp = rule;
+	rule.proto = IPPROTO_UDP;
+	tcp.proto = IPPROTO_TCP;
+
+	return rule_format_commands(&rule, &tcp);
 }
 
 /* Accepts the dropped reply by its headers, for a chain that cannot tell its connection. */
@@ -230,9 +254,14 @@ char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, b
 	const bool is_reply_inside = d->is_reply && d->headers.proto == request.proto &&
 				     rule.exec_prefix && *rule.exec_prefix;
 	char from[IP_NET_STRLEN], to[IP_NET_STRLEN];
+	const struct hook hook = find_hook(w, &rule);
 	struct suggested_rule replies;
+	char *command;
 
 	rule.family = request.dst.family;
+	command = suggest_rule_for_all_networks(w, hook.name, &request, rule);
+	if (command)
+		return command;
 	replies = rule;
 	replies.saddr = NULL; /* the caller's is the client, to which the replies go */
 	if (!rule.saddr)
@@ -241,20 +270,26 @@ char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, b
 	rule.daddr = format_match(w, &rule, &request.dst, to);
 	/* Other containers of the subnet may publish the same port of theirs. */
 	if (strchr(rule.daddr, '/') && w->is_published_port && !rule.exec_prefix &&
-	    !is_before_conntrack(w, &rule))
+	    !hook.is_before_conntrack)
 		rule.ct_orig_dport = w->target_port;
 	rule.proto = request.proto;
 	rule.dport = request.dport;
+	if (!d->is_reply)
+		match_bridges(w, hook.name, &request, &rule);
 	/* ufw's own rules accept all replies. */
 	if (rule.tool == RULE_TOOL_UFW || (!d->is_reply && !with_replies))
 		return rule_format_command(&rule);
-	if (is_before_conntrack(w, &rule)) {
+	if (hook.is_before_conntrack) {
 		if (d->is_reply && d->headers.proto == request.proto)
 			return suggest_stateless_reply_rule(w, replies);
 		return rule_format_command(&rule);
 	}
 	replies.is_established = true;
 	replies.ct_orig_saddr = rule.saddr;
+	if (!rule.saddr && strcmp(hook.name, "input") == 0)
+		replies.iifname = rule.iifname;
+	else if (!rule.saddr)
+		replies.oifname = rule.iifname ?: rule.oifname;
 
 	return d->is_reply ? rule_format_command(&replies) : rule_format_commands(&replies, &rule);
 }
@@ -262,14 +297,16 @@ char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, b
 bool diagnose_dropped_pmtu_icmp(struct why *w, unsigned int max_arriving_bytes)
 {
 	const struct trace_drop *d = &w->probe_packet.drop;
+	struct fix_traits traits = { 0 };
 	const struct suggested_rule rule = { .traced_drop = d,
+					     .traits = &traits,
 					     .family = w->target_ip.family,
 					     .proto = IPPROTO_ICMP,
 					     .is_pmtu_error = true };
 	AUTO_FREE char *fix = rule_format_command(&rule);
 
-	return why_blame(w, CAUSE_ICMP_DROPPED, fix, cause_arg_int(max_arriving_bytes), d->chain,
-			 d->table);
+	return why_blame_as(w, traits, CAUSE_ICMP_DROPPED, fix, cause_arg_int(max_arriving_bytes),
+			    d->chain, d->table);
 }
 
 /* ---- NAT and notrack rules ------------------------------------------------- */
@@ -305,9 +342,12 @@ static const struct trace_drop *find_rule_matched_by_probe(const struct packet *
 }
 
 /* A command that exempts this connection, or that of any client, from the NAT rule @d. */
-static char *suggest_nat_exemption(const struct why *w, const struct trace_drop *d, bool any_client)
+static char *suggest_nat_exemption(const struct why *w, const struct trace_drop *d, bool any_client,
+				   struct fix_traits *traits)
 {
-	struct suggested_rule rule = { .traced_drop = d, .has_return_verdict = true };
+	struct suggested_rule rule = { .traced_drop = d,
+				       .traits = traits,
+				       .has_return_verdict = true };
 
 	if (any_client)
 		rule.saddr = w->probe_packet.dst.family == AF_INET ? "0.0.0.0/0" : "::/0";
@@ -319,10 +359,11 @@ bool diagnose_snat(struct why *w)
 {
 	const struct packet *p = &w->probe_packet;
 	const struct trace_drop *d = find_rule_matched_by_probe(p, "snat", "masquerade");
-	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, false) : NULL;
+	struct fix_traits traits = { 0 };
+	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, false, &traits) : NULL;
 
-	return d && why_blame(w, CAUSE_TRANSLATED, fix, cause_arg_ip(&p->post_nat_src), d->table,
-			      d->chain);
+	return d && why_blame_as(w, traits, CAUSE_TRANSLATED, fix, cause_arg_ip(&p->post_nat_src),
+				 d->table, d->chain);
 }
 
 bool diagnose_dnat(struct why *w, enum cause cause)
@@ -332,20 +373,23 @@ bool diagnose_dnat(struct why *w, enum cause cause)
 						     ip_equal(&p->post_nat_dst, &p->dst)
 					     ? NULL
 					     : find_rule_matched_by_probe(p, "dnat", "redirect");
-	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, false) : NULL;
+	struct fix_traits traits = { 0 };
+	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, false, &traits) : NULL;
 
-	return d && why_blame(w, cause, fix, cause_arg_ip(&p->post_nat_dst),
-			      cause_arg_int(p->post_nat_dport), d->table, d->chain);
+	return d && why_blame_as(w, traits, cause, fix, cause_arg_ip(&p->post_nat_dst),
+				 cause_arg_int(p->post_nat_dport), d->table, d->chain);
 }
 
 bool diagnose_hijacked_port(struct why *w, const char *container, bool any_client)
 {
 	const struct packet *p = &w->probe_packet;
 	const struct trace_drop *d = find_rule_matched_by_probe(p, "dnat", "redirect");
-	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, any_client) : NULL;
+	struct fix_traits traits = { 0 };
+	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, any_client, &traits) : NULL;
 
-	return d && why_blame(w, CAUSE_PORT_DIVERTED, fix, container,
-			      cause_arg_int(p->post_nat_dport), w->server.name, d->table, d->chain);
+	return d &&
+	       why_blame_as(w, traits, CAUSE_PORT_DIVERTED, fix, container,
+			    cause_arg_int(p->post_nat_dport), w->server.name, d->table, d->chain);
 }
 
 /* Whether a line of `nft list` drops by source address, and may apply to the port. */
@@ -396,11 +440,8 @@ bool diagnose_notrack(struct why *w, bool any_client)
 		w->is_published_port
 			? find_rule_matched_by_probe(&w->probe_packet, "notrack", "notrack")
 			: NULL;
-	AUTO_FREE char *fix = NULL;
+	struct fix_traits traits = { 0 };
+	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, any_client, &traits) : NULL;
 
-	if (!d)
-		return false;
-	fix = suggest_nat_exemption(w, d, any_client);
-
-	return why_blame(w, CAUSE_NOT_TRACKED, fix, d->table, d->chain);
+	return d && why_blame_as(w, traits, CAUSE_NOT_TRACKED, fix, d->table, d->chain);
 }

@@ -31,16 +31,12 @@ char *format_rule_text(const struct trace_drop *d);
 
 /* Whether @ip is the address that heddle chose for the client "outside".  No advice may name it. */
 bool is_simulated_client(const struct why *w, const struct ip_addr *ip);
-/* Whether @ip is in a subnet that has only root's containers, which reach each other anyway.  @ret: that subnet. */
-bool find_container_subnet(const struct why *w, const struct ip_addr *ip, struct ip_net *ret);
 /*
  * Formats @ip for a rule.  The simulated client stands for its LAN, or else is a placeholder.  A container without
  * a fixed address stands for its network, unless strangers may share that.
  */
 const char *why_format_rule_address(const struct why *w, const struct ip_addr *ip,
 				    char buf[IP_NET_STRLEN]);
-/* Whether @ip is in the subnet of one of this host's addresses.  @ret: that subnet. */
-bool is_on_host_subnet(const struct ip_addr *ip, struct ip_net *ret);
 
 /*
  * Returns the headers of the probe at the rule @d.  If the trace lacks them, they are those that a

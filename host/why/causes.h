@@ -14,7 +14,8 @@ struct why_end_point;
 /*
  * Each row of causes.inc has the name of doctor's check, the kind of the fix (fix-kind.h), a message and a
  * suggested fix.  If the fix interrupts traffic other than by a command that host/base/interruption.c knows, the
- * row ends with an enum interruption.  Both texts can contain placeholders:
+ * row goes on with an enum interruption.  If a fix of `heddle why` opens something or does not last, the row ends
+ * with the last members of struct cause_row, by their names.  Both texts can contain placeholders:
  *
  *	{1} … {9}			the arguments given with the cause
  *	{client} {server} {host} {ip}	from the query of `heddle why`
@@ -45,7 +46,13 @@ extern const struct cause_row {
 	const char *severity; /* "error"; "warning": nothing is broken yet; "note": advice */
 	enum fix_kind kind;
 	enum interruption interruption;
+	enum fix_opening opening;
+	enum fix_end end;
+	int address_arg; /* the number of the argument that may be a container's address or subnet */
+	int network_arg; /* that of the network whose settings the fix changes */
 } causes[];
+
+constexpr int ARG_TARGET_IP = -1; /* as address_arg: {ip} */
 
 /* Returns what the row of @cause says about its fix. */
 struct fix_traits cause_get_fix_traits(enum cause cause);

@@ -457,7 +457,7 @@ static char *suggest_network_connect(const struct why *w, const struct inventory
 	enum cause cause;
 	bool has_lists;
 
-	*traits = (struct fix_traits){ FIX_COMMAND };
+	*traits = cause_get_fix_traits(CAUSE_CONNECT);
 	if (network)
 		return cause_format_fix(CAUSE_CONNECT, w,
 					(const char *const[]){ "", client->engine, network,

@@ -60,14 +60,18 @@ static void read_drop_counters(struct drop_counters *ret)
 static bool blame_legacy_chain(struct why *w, const char *chain, const char *text)
 {
 	const struct trace_drop drop = rule_make_filter_chain(w->probe_packet.dst.family, chain);
-	const struct suggested_rule rule = { .traced_drop = &drop, .tool = RULE_TOOL_LEGACY };
+	struct fix_traits traits = { 0 };
+	const struct suggested_rule rule = { .traced_drop = &drop,
+					     .traits = &traits,
+					     .tool = RULE_TOOL_LEGACY };
 	/* A counter does not show whether the request or the reply was dropped. */
 	AUTO_FREE char *fix = suggest_connection_rule(w, rule, true);
 
 	if (!text)
-		return why_blame(w, CAUSE_LEGACY_POLICY, fix, chain);
+		return why_blame_as(w, traits, CAUSE_LEGACY_POLICY, fix, chain);
 
-	return why_blame(w, CAUSE_LEGACY_RULE, fix, chain, w->is_caller_unprivileged ? "" : text);
+	return why_blame_as(w, traits, CAUSE_LEGACY_RULE, fix, chain,
+			    w->is_caller_unprivileged ? "" : text);
 }
 
 /* Finds a dropping rule or policy of iptables-legacy whose counter has changed. */

@@ -223,7 +223,8 @@ static bool blame_engine_rule(struct why *w, const char *engine, const char *ver
 }
 
 /* The policy of iptables' FORWARD on a host with Docker.  Return: whether that has dropped the probe. */
-static bool diagnose_docker_policy(struct why *w, const char *traffic, const char *fix)
+static bool diagnose_docker_policy(struct why *w, const char *traffic, const char *fix,
+				   const struct fix_traits *traits)
 {
 	const struct trace_drop *d = &w->probe_packet.drop;
 	const bool is_heddles = next_container_attachment(w, w->client.name, &(size_t){ 0 }) ||
@@ -240,19 +241,23 @@ static bool diagnose_docker_policy(struct why *w, const char *traffic, const cha
 		return false;
 	if (is_heddles && repair_would_change_path(w, FIX_REPAIR))
 		return why_blame(w, CAUSE_DOCKER_POLICY, traffic);
-	return why_blame(w, CAUSE_DOCKER_POLICY_OTHER, fix, traffic);
+	return why_blame_as(w, *traits, CAUSE_DOCKER_POLICY_OTHER, fix, traffic);
 }
 
 static bool blame_ufw(struct why *w, const char *verb)
 {
 	const struct trace_drop *d = &w->probe_packet.drop;
-	const struct suggested_rule rule = { .traced_drop = d, .tool = RULE_TOOL_UFW };
+	struct fix_traits traits = { 0 };
+	const struct suggested_rule rule = { .traced_drop = d,
+					     .traits = &traits,
+					     .tool = RULE_TOOL_UFW };
 	const struct trace_headers request = get_request_at_rule(w, d);
 	AUTO_FREE char *fix = suggest_connection_rule(w, rule, false);
+	const char *target = strcasestr(d->chain, "input") ? "this host"
+							   : cause_arg_ip(&request.dst);
 
-	return why_blame(w, CAUSE_UFW, fix, verb, cause_arg_int(request.dport),
-			 strcasestr(d->chain, "input") ? "this host" : cause_arg_ip(&request.dst),
-			 d->chain);
+	return why_blame_as(w, traits, CAUSE_UFW, fix, verb, cause_arg_int(request.dport), target,
+			    d->chain);
 }
 
 /*
@@ -260,7 +265,8 @@ static bool blame_ufw(struct why *w, const char *verb)
  * rule.
  */
 static bool blame_program_owning_rule(struct why *w, const char *verb, const char *traffic,
-				      const char *rule, const char *fix)
+				      const char *rule, const char *fix,
+				      const struct fix_traits *traits)
 {
 	/* By prefix of chain or table. Those with a fix would overwrite an inserted rule. */
 	static const struct {
@@ -292,18 +298,19 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 	w->doctor_check = "forward-chains";
 	if (rule_choose_tool(d) == RULE_TOOL_UFW)
 		return blame_ufw(w, verb);
-	if (diagnose_docker_policy(w, traffic, fix))
+	if (diagnose_docker_policy(w, traffic, fix, traits))
 		return true;
 	if (engine && strcmp(d->table, DOCKER_TABLE) != 0 && is_unpublished_port_from_outside(w))
 		return blame_unpublished_port(w, engine);
 	if (engine)
 		return blame_engine_rule(w, engine, verb, traffic);
 	for (size_t i = 0; i < ARRAY_SIZE(owners); i++) {
-		const struct fix_traits traits = { owners[i].fix ? FIX_ADVICE : FIX_COMMAND };
+		const struct fix_traits advice = { FIX_ADVICE };
 
 		if (strncmp(d->chain, owners[i].prefix, strlen(owners[i].prefix)) == 0 ||
 		    strncmp(d->table, owners[i].prefix, strlen(owners[i].prefix)) == 0)
-			return why_blame_as(w, traits, CAUSE_RULE_OF_PROGRAM,
+			return why_blame_as(w, owners[i].fix ? advice : *traits,
+					    CAUSE_RULE_OF_PROGRAM,
 					    owners[i].fix ? owners[i].fix : fix, owners[i].name,
 					    verb, traffic, d->chain);
 	}
@@ -416,7 +423,8 @@ bool diagnose_dropping_rule(struct why *w)
 	const char *traffic = w->probe_name_in_messages, *verb, *dropped_by;
 	const struct why_end_point *container = NULL;
 	AUTO_FREE char *text = NULL, *chain_listing = NULL, *fix = NULL;
-	struct suggested_rule rule = { .traced_drop = d };
+	struct fix_traits traits = { 0 };
+	struct suggested_rule rule = { .traced_drop = d, .traits = &traits };
 
 	if (!traffic)
 		traffic = d->is_reply ? "the reply" : "the packet";
@@ -434,9 +442,9 @@ bool diagnose_dropping_rule(struct why *w)
 	fix = suggest_connection_rule(w, rule,
 				      d->by_chain_policy || (text && is_unconditional(text)));
 	if (container)
-		return why_blame(w, CAUSE_RULE_INSIDE, fix, container->name,
-				 d->is_reply ? "the reply" : "the packet", d->chain, d->table,
-				 d->by_chain_policy ? " (default policy)" : "");
+		return why_blame_as(w, traits, CAUSE_RULE_INSIDE, fix, container->name,
+				    d->is_reply ? "the reply" : "the packet", d->chain, d->table,
+				    d->by_chain_policy ? " (default policy)" : "");
 	if (!w->is_caller_unprivileged &&
 	    (w->is_target_service || w->outside_client.arrives_by_mesh))
 		chain_listing = list_rules_of_chain(d, "--stateless");
@@ -447,12 +455,14 @@ bool diagnose_dropping_rule(struct why *w)
 		       : "drops";
 
 	if (diagnose_host_firewall(w, verb, traffic, text, chain_listing) ||
-	    diagnose_whole_mark(w) || blame_program_owning_rule(w, verb, traffic, text, fix))
+	    diagnose_whole_mark(w) ||
+	    blame_program_owning_rule(w, verb, traffic, text, fix, &traits))
 		return true;
 	w->blamed_rule_matches_daddr = text && strstr(text, " daddr ");
 	dropped_by = d->by_chain_policy ? "the default policy of a chain"
 					: "an administrator's rule";
 
-	return why_blame(w, CAUSE_RULE, fix, dropped_by, verb, traffic, nft_family_name(d->family),
-			 d->table, d->chain, text ? ": " : "", text ? text : "");
+	return why_blame_as(w, traits, CAUSE_RULE, fix, dropped_by, verb, traffic,
+			    nft_family_name(d->family), d->table, d->chain, text ? ": " : "",
+			    text ? text : "");
 }

@@ -4,171 +4,156 @@
 
 #include <string.h>
 
+#include "host/networks/ownership.h"
 #include "host/why/address-owner.h"
 #include "host/why/why.h"
-#include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
-#include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/network/network.h"
 
-#define NOTE_SIZE 512
+#define NOTE_SIZE 640
 
-/* The first row of a table applies whose @words, which "|" separates, have one that is in the fix. */
-struct effect {
-	const char *words, *sentence;
+static const char *const openings[] = {
+	[OPENS_NOTHING] = "",
+	[OPENS_EGRESS] = "This opens it to all containers of that network.",
+	[OPENS_NAME] =
+		"This opens it to all containers of that network. A name without a port opens "
+		"all ports. For a machine on the LAN, write lan= before the name.",
+	[OPENS_INGRESS] =
+		"This opens it in all containers of that network, to the entry's clients.",
+	[OPENS_NETWORK] = "This opens the container and those of that network to each other, and "
+			  "lets it reach what they reach.",
+	[OPENS_HOST_ACCESS] =
+		"This opens this host and all containers of that network to each other.",
+	[OPENS_SPOOFING] = "This lets every container of that overlay send from any address.",
+	[OPENS_SHIM] = "This opens that container to this host and its other containers, and this "
+		       "host's ports to it.",
+	[OPENS_ROUTING] =
+		"This host then routes for other machines too, unless its firewall drops that.",
+	[OPENS_SOURCES] =
+		"That interface then admits every source address to which this host has a route.",
+	[OPENS_MAIN_TABLE] = "That traffic then bypasses the other routing rules, such as a VPN's.",
+	[OPENS_LISTENER] =
+		"This opens the port to everyone who reaches the container's addresses or "
+		"published ports.",
+	[OPENS_MARKED] =
+		"This admits all that heddle's own settings allow, on all its networks: their "
+		"outbound traffic, and every client of their published ports.",
+	[OPENS_PACKETS] = "This admits such packets",
+	[OPENS_REPLIES] = "This admits the replies to connections",
+	[OPENS_TUNNEL] = "This admits such packets",
 };
 
-static const struct effect openings[] = {
-	{ "--allow-egress-", "This opens it to all containers of that network." },
-	{ "--allow-ingress-",
-	  "This opens it in all containers of that network, to the entry's clients." },
-	{ " network connect | to networks of ", "This opens the container and those of that "
-						"network to each other, and lets it reach what "
-						"they reach." },
-	{ "-o host-access=",
-	  "This opens this host and all containers of that network to each other." },
-	{ "pin=false", "This lets every container of that overlay send from any address." },
-	{ "gateway_mode=nat", "This opens that network's containers and this host to each other." },
-	{ "dev heddle-shim", "This opens that container to this host and its other containers, and "
-			     "this host's ports to it." },
-	{ "ip_forward=1|forwarding=1",
-	  "This host then routes for other machines too, unless its firewall drops that." },
-	{ "rp_filter=2",
-	  "That interface then admits every source address to which this host has a route." },
-	{ " lookup main", "That traffic then bypasses the other routing rules, such as a VPN's." },
-	{ "listen on all addresses", "This opens the port to everyone who reaches the container's "
-				     "addresses or published ports." },
-	{ NULL }
+static const char *const ends[] = {
+	[ENDS_NEVER] = "",
+	/* A saved ruleset would bring back the rules of containers that are gone. */
+	[ENDS_WITH_FIREWALL] =
+		"This lasts until the next reboot or reload of the firewall. To keep it, "
+		"follow \"Save and reload your own rules\" in heddle's docs/nftables.md; do not "
+		"save "
+		"the live ruleset.",
+	[ENDS_WITH_SYSCTLS] =
+		"This lasts until the next reboot. To keep it, set it in /etc/sysctl.d.",
+	[ENDS_WITH_ROUTES] = "This lasts until the next reboot. To keep it, add it to this host's "
+			     "network configuration.",
+	[ENDS_WITH_CONTAINER] =
+		"This lasts until the container restarts. To keep it, add it to the "
+		"container's own set-up.",
+	[ENDS_WITH_NETWORK] =
+		"This lasts until Docker creates the network again. To keep it, put the "
+		"new setting into the Compose file or script too.",
 };
 
-/* A saved ruleset would bring back the rules of containers that are gone. */
-static const struct effect ends[] = {
-	{ "nft insert |nft add | -j ACCEPT| -j RETURN|FORWARD ACCEPT",
-	  "This lasts until the next reboot or reload of the firewall. To keep it, follow \"Save "
-	  "and "
-	  "reload your own rules\" in heddle's docs/nftables.md; do not save the live ruleset." },
-	{ "sysctl -w ", "This lasts until the next reboot. To keep it, set it in /etc/sysctl.d." },
-	{ "ip route add |ip route replace | rule add |ethtool -K |tc qdisc del ",
-	  "This lasts until the next reboot. To keep it, add it to this host's network "
-	  "configuration." },
-	{ NULL }
-};
-
-/* Return: the text that follows the first of @words that @fix has, or NULL. */
-static const char *find_after(const char *fix, const char *words)
+/* Return: the network whose subnet or bridge @match has, or NULL. */
+static const struct network *find_matched_network(const struct why *w,
+						  const struct fix_match *match)
 {
-	AUTO_FREE char *copy = xstrdup(words);
-	char *rest = copy;
+	struct ip_net subnet;
 
-	for (const char *word; (word = strsep(&rest, "|"));)
-		if (strstr(fix, word))
-			return strstr(fix, word) + strlen(word);
+	if (strchr(match->address, '/') && ip_net_parse(match->address, &subnet) == 0)
+		return find_network_by_ip(w, &subnet.addr);
+	for (size_t i = 0; !*match->address && *match->ifname && i < w->store.n_networks; i++) {
+		const struct network *net = &w->store.networks[i];
+
+		if (network_is_bridge(net) && !net->has_preexisting_bridge &&
+		    strcmp(net->bridge_or_parent ?: "", match->ifname) == 0)
+			return net;
+	}
 
 	return NULL;
 }
 
-static const char *find_sentence(const struct effect *row, const char *fix)
+/* Appends one side of a rule.  @any: the words for a side without a match.  Return: whether it is a network. */
+static bool describe_match(const struct why *w, const char *lead, const struct fix_match *match,
+			   const char *any, char *note)
 {
-	while (row->words && !find_after(fix, row->words))
-		row++;
+	const struct network *net = find_matched_network(w, match);
 
-	return row->sentence;
-}
-
-/* Appends @lead and the first word of @text, unless that is NULL.  Return: whether it is a network's subnet. */
-static bool append_match(const struct why *w, char *note, const char *lead, const char *text)
-{
-	AUTO_FREE char *word = text ? xstrndup(text, strcspn(text, " `")) : NULL;
-	const struct network *net = NULL;
-	struct ip_net subnet;
-
-	if (!word)
-		return false;
-	if (strchr(word, '/') && ip_net_parse(word, &subnet) == 0)
-		net = find_network_by_ip(w, &subnet.addr);
-	text_append(note, NOTE_SIZE, " ", "%s %s%s", lead, strchr(word, '/') ? "all of " : "",
-		    word);
-	if (net)
+	if (*match->address)
+		text_append(note, NOTE_SIZE, " ", "%s %s%s", lead,
+			    strchr(match->address, '/') ? "all of " : "", match->address);
+	else if (!net)
+		text_append(note, NOTE_SIZE, " ", "%s %s", lead, any);
+	if (net && *match->address)
 		text_append(note, NOTE_SIZE, " ", "(the network %s)", net->name);
+	else if (net)
+		text_append(note, NOTE_SIZE, " ", "%s the network %s", lead, net->name);
+	else if (*match->ifname)
+		text_append(note, NOTE_SIZE, " ", "on %s", match->ifname);
 
 	return net;
 }
 
-/* @rule: a command of rule-command.c */
-static void describe_rule(const struct why *w, const char *rule, char *note)
+/* Appends a sentence if @match may later stand for something else.  Return: whether it may. */
+static bool describe_drift(const struct why *w, const struct fix_match *match, char *note)
 {
-	const char *source = find_after(rule, " -s | ip saddr | ip6 saddr | from | --ctorigsrc ");
-	const bool is_local = find_after(rule, "src-type LOCAL|saddr type local");
-	AUTO_FREE char *vxlan = xasprintf("port %u", w->probe_packet.vxlan_port);
-	const bool is_tunnel = w->probe_packet.vxlan_port && strstr(rule, vxlan);
-	bool has_network;
-
-	text_append(note, NOTE_SIZE, " ", "This admits%s",
-		    find_after(rule, "ESTABLISHED|established") ? " the replies to connections"
-								: " such packets");
-	has_network = append_match(w, note, "from", source);
-	if (!source)
-		text_append(note, NOTE_SIZE, " ", "from %s", is_local ? "this host" : "any source");
-	(void)append_match(w, note, "on", find_after(rule, " -i | iifname | -o | oifname "));
-	has_network |= append_match(w, note, "to", find_after(rule, " -d | daddr | to "));
-	text_append(note, NOTE_SIZE, "", ".%s%s",
-		    has_network ? " For a single container, give it a fixed address, and put that "
-				  "into the rule."
-				: "",
-		    is_tunnel && !strstr(rule, "heddle-wg")
-			    ? " Every other node needs such a rule too."
-			    : "");
-}
-
-/* Appends a sentence if the fix has an address that its container will lose. */
-static void describe_dynamic_address(const struct why *w, char *note)
-{
-	AUTO_FREE char *copy = xstrdup(w->fix);
-	char *rest = copy;
+	const struct network *net = find_matched_network(w, match);
+	struct ip_net subnet;
 	struct ip_addr ip;
 
-	for (char *word; (word = strsep(&rest, " []'/=,"));) {
-		if (*word && word[strlen(word) - 1] == '.')
-			word[strlen(word) - 1] = '\0';
-		if (strchr(word, '.'))
-			word[strcspn(word, ":")] = '\0';
-		if (ip_parse(word, &ip) == 0 && is_dynamic_container_address(w, &ip)) {
-			text_append(
-				note, NOTE_SIZE, " ",
-				"It fits only until the container at %s gets another address, and "
-				"then applies to whoever gets that one; give it a fixed address.",
-				word);
-			return;
-		}
-	}
-}
+	if (ip_parse(match->address, &ip) == 0 && is_dynamic_container_address(w, &ip))
+		text_append(note, NOTE_SIZE, " ",
+			    "It fits only until the container at %s gets another address, and then "
+			    "applies to whoever gets that one; give it a fixed address.",
+			    match->address);
+	else if (strchr(match->address, '/') && ip_net_parse(match->address, &subnet) == 0 &&
+		 find_container_subnet(w, &subnet.addr, &subnet))
+		text_append(
+			note, NOTE_SIZE, " ",
+			"It needs a fixed subnet: a network that is created again may lose %s to "
+			"another, to which this then applies.",
+			match->address);
+	else if (net && !*match->address && ownership_get_network_creator(net) == CREATOR_PODMAN)
+		text_append(note, NOTE_SIZE, " ",
+			    "It ends when Podman creates %s again, with another bridge.",
+			    net->name);
+	else
+		return false;
 
-const char *fix_get_opening(const char *fix)
-{
-	return find_sentence(openings, fix);
+	return true;
 }
 
 void fix_add_effects(const struct why *w, json_t *answer)
 {
-	const char *end = find_sentence(ends, w->fix), *opening = fix_get_opening(w->fix);
+	const struct fix_traits *fix = &w->fix_traits;
 	char opens[NOTE_SIZE] = "", lasts[NOTE_SIZE] = "";
 
-	/* Of two rules, the first only accepts the replies of the second. */
-	if (find_after(
-		    w->fix,
-		    "nft insert |nft add | -j ACCEPT| -j RETURN| allow proto | allow out proto "))
-		describe_rule(w, find_after(w->fix, " && |`") ?: w->fix, opens);
-	else if (opening)
-		text_append(opens, NOTE_SIZE, "", "%s", opening);
-	if (end && find_after(w->fix, "ip netns exec |nsenter "))
-		end = "This lasts until the container restarts. To keep it, add it to the "
-		      "container's own set-up.";
-	if (end)
-		text_append(lasts, NOTE_SIZE, "", "%s", end);
-	if (end || *opens ||
-	    find_after(w->fix, "container's address, |its address, |or the address |-except="))
-		describe_dynamic_address(w, lasts);
+	text_append(opens, NOTE_SIZE, "", "%s", openings[fix->opening]);
+	if (fix->opening >= OPENS_PACKETS) {
+		bool has_network = describe_match(w, "from", &fix->from, "any source", opens);
+
+		has_network |= describe_match(w, "to", &fix->to, "any address", opens);
+		text_append(opens, NOTE_SIZE, "", ".%s%s",
+			    has_network ? " For a single container, give it a fixed address, and "
+					  "put that into the rule."
+					: "",
+			    fix->opening == OPENS_TUNNEL
+				    ? " Every other node needs such a rule too."
+				    : "");
+	}
+	text_append(lasts, NOTE_SIZE, "", "%s", ends[fix->end]);
+	if (!describe_drift(w, &fix->from, lasts))
+		(void)describe_drift(w, &fix->to, lasts);
 	if (*opens)
 		json_object_set_new(answer, "opens", escape_to_json_string(opens));
 	if (*lasts)

@@ -7,7 +7,10 @@
 #ifndef WHY_FIX_KIND_H
 #define WHY_FIX_KIND_H
 
+#include <net/if.h>
+
 #include "lib/base/interruption-kind.h"
+#include "lib/base/ip.h"
 
 enum fix_kind {
 	FIX_ADVICE,	       /* a sentence, or no fix */
@@ -28,10 +31,50 @@ enum fix_kind {
 	N_FIX_KINDS,
 };
 
+/* Whom a fix admits.  fix-effects.c has the sentences. */
+enum fix_opening {
+	OPENS_NOTHING, /* or the fix says so itself */
+	OPENS_EGRESS,
+	OPENS_NAME,
+	OPENS_INGRESS,
+	OPENS_NETWORK,
+	OPENS_HOST_ACCESS,
+	OPENS_SPOOFING,
+	OPENS_SHIM,
+	OPENS_ROUTING,
+	OPENS_SOURCES,
+	OPENS_MAIN_TABLE,
+	OPENS_LISTENER,
+	OPENS_MARKED,
+	/* Firewall rules, with the matches in struct fix_traits. */
+	OPENS_PACKETS,
+	OPENS_REPLIES,
+	OPENS_TUNNEL, /* to one other node */
+};
+
+/* What undoes a fix. */
+enum fix_end {
+	ENDS_NEVER,
+	ENDS_WITH_FIREWALL,
+	ENDS_WITH_SYSCTLS,
+	ENDS_WITH_ROUTES,
+	ENDS_WITH_CONTAINER,
+	ENDS_WITH_NETWORK,
+};
+
+/* The source or the destination that a fix names.  A member is "" if the fix does not match it. */
+struct fix_match {
+	char address[2 * IP_NET_STRLEN]; /* also a subnet, a list, or words such as CLIENT */
+	char ifname[IFNAMSIZ];
+};
+
 /* What is known about a fix besides its text. */
 struct fix_traits {
 	enum fix_kind kind;
 	enum interruption interruption;
+	enum fix_opening opening;
+	enum fix_end end;
+	struct fix_match from, to;
 };
 
 /* Whether the fix is a command that only root can run. */

@@ -21,9 +21,13 @@
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/dockerd-process.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
+#include "lib/network/conflist.h"
+#include "lib/network/network.h"
 
 /*
  * heddle's mapping of the port, with its endpoint in @ret_ep; or else one for another protocol or
@@ -83,13 +87,28 @@ static bool matches_queried_port(const struct why *w, const struct port_mapping 
 	       (!ip_is_set(&port->host_ip) || ip_equal(&port->host_ip, &w->target_ip));
 }
 
+/* At any address. */
+static bool publishes_queried_port(const struct why *w, const struct inventory_container *c)
+{
+	for (const struct inventory_port *p = c->ports; p < c->ports + c->n_ports; p++)
+		if (p->is_published_now && p->mapping.host_port == w->target_port &&
+		    p->mapping.proto == w->proto)
+			return true;
+
+	return false;
+}
+
 /* Its mapping of the host's port: the one that is asked for, or else any.  NULL: it has none. */
 static const struct inventory_port *find_container_port_mapping(const struct why *w,
 								const struct inventory_container *c)
 {
+	const bool is_published = publishes_queried_port(w, c);
 	const struct inventory_port *other = NULL;
 
 	for (size_t i = 0; i < c->n_ports; i++) {
+		/* A request lacks the default address that its published port has got. */
+		if (!c->ports[i].is_published_now && is_published)
+			continue;
 		if (matches_queried_port(w, &c->ports[i].mapping))
 			return &c->ports[i];
 		if (c->ports[i].mapping.host_port == w->target_port &&
@@ -129,6 +148,26 @@ void note_port_conflict(struct why *w)
 		w->outcome = WHY_CONNECTS;
 }
 
+/* Whether a -p of @c without an address does not publish on all addresses. */
+static bool has_default_address(const struct why *w, const struct inventory_container *c)
+{
+	const json_t *aliases;
+	const char *name;
+
+	json_object_foreach(c->aliases_by_network, name, aliases) {
+		const struct network *net = store_network_by_name(&w->store, name);
+
+		if (net && *json_text(conflist_find_plugin(net->conflist, "portmap"), "hostIP"))
+			return true;
+	}
+	for (const struct inventory_port *p = c->ports; p < c->ports + c->n_ports; p++)
+		if (!p->is_published_now && matches_queried_port(w, &p->mapping))
+			return true;
+
+	return strcmp(c->engine, "docker") == 0 &&
+	       dockerd_process_config_has_word("host_binding_ipv4");
+}
+
 /*
  * @c runs and requests the port, but no rule translates it.  @has_host_socket: a socket of the host
  * has it
@@ -137,10 +176,18 @@ static bool explain_port_without_dnat(struct why *w, const struct inventory_cont
 				      const struct inventory_port *requested, bool has_host_socket)
 {
 	const struct port_mapping *port = &requested->mapping;
+	const struct inventory_endpoint *ep;
+	struct port_mapping bound;
 	struct ip_addr ip;
 
 	if (!matches_queried_port(w, port))
-		return !has_host_socket && publish_blame_other_mapping(w, c->name, port);
+		return !has_host_socket &&
+		       publish_blame_other_mapping(w, c->name, port, has_default_address(w, c));
+	/* Podman does not know the network's default address, and reserves the port on all. */
+	if (requested->is_published_now && strcmp(c->engine, "podman") == 0 &&
+	    find_published_port_mapping(w, &bound, &ep) && !ep && bound.proto == w->proto &&
+	    next_container_attachment(w, c->name, &(size_t){ 0 }) && has_default_address(w, c))
+		return publish_blame_other_mapping(w, c->name, &bound, true);
 	if (strcmp(c->network_mode, "host") == 0)
 		return !has_host_socket && port->container_port != w->target_port &&
 		       why_blame(w, CAUSE_PORT_HOST_MODE, c->name,

@@ -188,7 +188,8 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool is_reply,
 	const json_t *self = json_object_get(v->paths, "self");
 	const char *const port = cause_arg_int(tunnel_port(self));
 	const struct trace_drop *d = &v->firewall_probes[is_reply].drop;
-	struct suggested_rule rule = { .traced_drop = d, .proto = IPPROTO_UDP };
+	struct fix_traits traits = { 0 };
+	struct suggested_rule rule = { .traced_drop = d, .traits = &traits, .proto = IPPROTO_UDP };
 	AUTO_FREE char *fix = NULL;
 
 	if (!v->firewall_probes[is_reply].was_probed)
@@ -208,9 +209,9 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool is_reply,
 		rule.dport = (uint16_t)tunnel_port(self);
 	fix = rule_format_command(&rule);
 
-	return why_blame(ret, CAUSE_PATH_RULE, fix, d->chain, nft_family_name(d->family), d->table,
-			 d->by_chain_policy ? ", by its policy," : "",
-			 d->is_locally_generated ? "from" : "to", port, affected_hosts);
+	return why_blame_as(ret, traits, CAUSE_PATH_RULE, fix, d->chain, nft_family_name(d->family),
+			    d->table, d->by_chain_policy ? ", by its policy," : "",
+			    d->is_locally_generated ? "from" : "to", port, affected_hosts);
 }
 
 /* Both hosts are behind NAT. Port forwarding on one router is enough, whatever the other does. */

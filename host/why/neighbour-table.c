@@ -120,7 +120,9 @@ static bool is_target_unresolved(const struct why *w)
 static bool blame_dropped_discovery(struct why *w, const struct inventory_endpoint *server)
 {
 	const struct trace_drop input = rule_make_filter_chain(AF_INET6, "INPUT");
+	struct fix_traits traits = { 0 };
 	struct suggested_rule rule = { .traced_drop = &input,
+				       .traits = &traits,
 				       .exec_prefix = netns_exec_prefix(w, &w->server),
 				       .family = AF_INET6,
 				       .proto = IPPROTO_ICMP };
@@ -136,7 +138,7 @@ static bool blame_dropped_discovery(struct why *w, const struct inventory_endpoi
 	rule.saddr = sources;
 	fix = rule_format_command(&rule);
 
-	return why_blame(w, CAUSE_DISCOVERY_DROPPED, fix);
+	return why_blame_as(w, traits, CAUSE_DISCOVERY_DROPPED, fix);
 }
 
 static bool blame_duplicate_mac(struct why *w, const struct inventory_endpoint *ep)

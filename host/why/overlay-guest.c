@@ -18,7 +18,7 @@
 
 /* The command that lets @iifname, or only @client, reach the probe's port in @subnet.  The caller frees it. */
 static char *suggest_admin_rule(const struct packet *p, const char *iifname, const char *client,
-				const struct ip_net *subnet)
+				const struct ip_net *subnet, struct fix_traits *traits)
 {
 	/* The rule is appended, so that the administrator's other rules still decide first. */
 	static const struct trace_drop end_of_admin = {
@@ -28,6 +28,7 @@ static char *suggest_admin_rule(const struct packet *p, const char *iifname, con
 
 	return rule_format_command(&(struct suggested_rule){ .traced_drop = &end_of_admin,
 							     .inserts_before_drop = true,
+							     .traits = traits,
 							     .family = subnet->addr.family,
 							     .iifname = iifname,
 							     .saddr = client,
@@ -50,6 +51,7 @@ bool diagnose_guest_of_overlay(struct why *w)
 	const struct network_subnet *subnet = net ? network_find_subnet(net, &p->dst) : NULL;
 	const bool is_outside = is_probe_from_outside(w);
 	AUTO_FREE char *rule = NULL;
+	struct fix_traits traits = { 0 };
 	char iifname[IFNAMSIZ];
 
 	if (strcmp(p->drop.table, ruleset_inet_table.name) != 0 ||
@@ -60,7 +62,8 @@ bool diagnose_guest_of_overlay(struct why *w)
 	if (is_outside && (w->outside_client.is_client_ip_guessed || !overlay_has_open_udp(net)))
 		return why_blame(w, CAUSE_OVERLAY_FROM_OUTSIDE, net->name);
 	rule = suggest_admin_rule(p, iifname, is_outside ? cause_arg_ip(&p->src) : NULL,
-				  &subnet->subnet);
+				  &subnet->subnet, &traits);
+	traits.kind = FIX_ADVICE;
 
-	return why_blame(w, CAUSE_GUEST_OF_OVERLAY, net->name, iifname, rule);
+	return why_blame_as(w, traits, CAUSE_GUEST_OF_OVERLAY, net->name, iifname, rule);
 }

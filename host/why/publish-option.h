@@ -31,8 +31,11 @@ const char *publish_format_address(const struct ip_addr *host_ip);
 bool publish_blame(struct why *w, enum cause cause, const char *container, const char *detail,
 		   const char *bound_to, const char *container_port);
 
-/* The container's @mapping has the queried port's number, at another address or protocol.  Return: true. */
+/*
+ * The container's @mapping has the queried port's number, at another address or protocol.
+ * @has_default_address: a -p needs 0.0.0.0 to publish on all.  Return: true.
+ */
 bool publish_blame_other_mapping(struct why *w, const char *container,
-				 const struct port_mapping *mapping);
+				 const struct port_mapping *mapping, bool has_default_address);
 
 #endif

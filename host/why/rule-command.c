@@ -177,6 +177,8 @@ static void write_ufw_command(FILE *out, const struct suggested_rule *rule)
 	if (strstr(chain, "-user-"))
 		fputs(" prepend", out);
 	fputs(strcasestr(chain, "output") ? " allow out" : " allow", out);
+	write_interface(out, "in on", rule->iifname);
+	write_interface(out, strcasestr(chain, "output") ? "on" : "out on", rule->oifname);
 	fprintf(out, " proto %s from %s", get_proto_name(rule), rule->saddr ?: "any");
 	if (rule->sport)
 		fprintf(out, " port %u", rule->sport);
@@ -186,12 +188,37 @@ static void write_ufw_command(FILE *out, const struct suggested_rule *rule)
 		fprintf(out, ":%u", rule->last_dport);
 }
 
+static void set_match(struct fix_match *match, const char *address, const char *ifname)
+{
+	snprintf(match->address, sizeof(match->address), "%s", address ?: "");
+	snprintf(match->ifname, sizeof(match->ifname), "%s", ifname ?: "");
+}
+
+static void set_traits(const struct suggested_rule *rule, struct fix_traits *traits)
+{
+	const bool is_inside = rule->exec_prefix && *rule->exec_prefix;
+	const char *source = rule->saddr ?: rule->ct_orig_saddr;
+
+	*traits = (struct fix_traits){ is_inside ? FIX_INSIDE : FIX_COMMAND,
+				       .opening = OPENS_PACKETS };
+	if (rule->mark)
+		traits->opening = OPENS_MARKED;
+	else if (rule->is_established)
+		traits->opening = OPENS_REPLIES;
+	if (rule->tool != RULE_TOOL_UFW)
+		traits->end = is_inside ? ENDS_WITH_CONTAINER : ENDS_WITH_FIREWALL;
+	set_match(&traits->from, rule->is_local_source ? "this host" : source, rule->iifname);
+	set_match(&traits->to, rule->daddr, rule->oifname);
+}
+
 char *rule_format_command(const struct suggested_rule *rule)
 {
 	char *command = NULL;
 	size_t size;
 	FILE *out = xcheck_alloc(open_memstream(&command, &size));
 
+	if (rule->traits)
+		set_traits(rule, rule->traits);
 	fputs(rule->exec_prefix ?: "", out);
 	if (rule->tool == RULE_TOOL_UFW)
 		write_ufw_command(out, rule);
@@ -209,7 +236,8 @@ char *rule_format_command(const struct suggested_rule *rule)
 
 char *rule_format_commands(const struct suggested_rule *first, const struct suggested_rule *second)
 {
-	AUTO_FREE char *head = rule_format_command(first), *tail = rule_format_command(second);
+	AUTO_FREE char *head = rule_format_command(first);
+	AUTO_FREE char *tail = rule_format_command(second);
 
 	return xasprintf("%s && %s", head, tail);
 }

@@ -11,6 +11,7 @@
 
 #include <stdint.h>
 
+struct fix_traits;
 struct trace_drop;
 
 /* As an interface of a rule: all whose names begin so. */
@@ -24,8 +25,9 @@ enum rule_tool {
 
 struct suggested_rule {
 	const struct trace_drop *traced_drop;
+	struct fix_traits *traits; /* receives whom the rule admits, and how long; may be NULL */
+	const char *exec_prefix;   /* from netns_exec_prefix(); "": another node; NULL: this host */
 	enum rule_tool tool;
-	const char *exec_prefix; /* from netns_exec_prefix(); "": another node; NULL: this host */
 	/* nft puts the rule directly before the drop, so that earlier rules still apply. */
 	bool inserts_before_drop;
 	bool has_return_verdict; /* the verdict is return instead of accept */
@@ -48,7 +50,7 @@ struct suggested_rule {
 
 /* Return: owned by the caller.  It has a mark of fix-text.h if a name is not safe in a command. */
 char *rule_format_command(const struct suggested_rule *rule);
-/* The same for two rules, joined by "&&". */
+/* The same for two rules, joined by "&&".  The traits are those of @second. */
 char *rule_format_commands(const struct suggested_rule *first, const struct suggested_rule *second);
 
 /* Describes a @chain of iptables' table filter that no trace has shown.  @family: AF_INET or AF_INET6. */

@@ -9,6 +9,7 @@
 
 #include "host/base/interruption.h"
 #include "host/engines/engine.h"
+#include "host/networks/ownership.h"
 #include "host/why/causes.h"
 #include "host/why/cluster-request.h"
 #include "host/why/compose-fix.h"
@@ -75,7 +76,24 @@ static const char *find_unrepairable_container(const struct why *w)
 
 struct fix_traits cause_get_fix_traits(enum cause cause)
 {
-	return (struct fix_traits){ causes[cause].kind, causes[cause].interruption };
+	const struct cause_row *row = &causes[cause];
+
+	return (struct fix_traits){ row->kind, row->interruption, row->opening, row->end };
+}
+
+static void add_traits_of_args(const struct why *w, const struct cause_row *row,
+			       const char *const args[], struct fix_traits *traits)
+{
+	const struct network *net =
+		row->network_arg ? store_network_by_name(&w->store, args[row->network_arg]) : NULL;
+
+	if (net && ownership_get_network_creator(net) == CREATOR_DOCKER)
+		traits->end = ENDS_WITH_NETWORK;
+	if (row->address_arg == ARG_TARGET_IP)
+		(void)ip_str(&w->target_ip, traits->to.address);
+	else if (row->address_arg)
+		snprintf(traits->to.address, sizeof(traits->to.address), "%s",
+			 args[row->address_arg]);
 }
 
 char *cause_format_fix(enum cause cause, const struct why *w, const char *const args[],
@@ -86,8 +104,13 @@ char *cause_format_fix(enum cause cause, const struct why *w, const char *const 
 					   : cause_expand_text(causes[cause].fix, true, w, args);
 	const char *fix = fix_get_safe_text(for_compose ?: text);
 
+	if (w)
+		add_traits_of_args(w, &causes[cause], args, traits);
 	if (fix != text) {
-		*traits = (struct fix_traits){ FIX_ADVICE };
+		const enum fix_opening opening = fix == for_compose ? traits->opening
+								    : OPENS_NOTHING;
+
+		*traits = (struct fix_traits){ FIX_ADVICE, .opening = opening };
 		return xstrdup(fix);
 	}
 	fix = fix_adapt_to_daemonset(traits->kind, text);
@@ -197,6 +220,19 @@ static bool report_failure(struct why *w, enum cause cause, const char *failure)
 bool diagnose_failed_netd_request(struct why *w)
 {
 	return report_failure(w, CAUSE_OWN_NETD_FAILS, why_get_netd_failure(w));
+}
+
+bool diagnose_lockout(struct why *w)
+{
+	AUTO_JSON json_t *response = why_request_from_netd(w, "node.list", json_object());
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach(json_object_get(response, "nodes"), i, node)
+		if (json_is_true(json_object_get(node, "locked_out")))
+			return why_blame(w, CAUSE_LOCKED_OUT);
+
+	return false;
 }
 
 bool diagnose_failed_request(struct why *w)

@@ -149,6 +149,8 @@ bool why_set_cause_unknown(struct why *w, const char *text);
 bool diagnose_failed_netd_request(struct why *w);
 /* The same, also for an engine.  Call it before a cause that says that no container or service exists. */
 bool diagnose_failed_request(struct why *w);
+/* Reports that this host is out of its cluster, where all other nodes seem dead. */
+bool diagnose_lockout(struct why *w);
 /* Prints a step's result, with --verbose only. */
 void why_print_verbose(const struct why *w, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));

@@ -30,6 +30,45 @@ server() {
 # answers COUNT PLACE PORT ADDRESS…: of the requests by TCP and by UDP
 answers() { (($(count_answers "${@:2}") == $1)); }
 
+# follow_why CONTAINER TARGET: run the advised command; sets $answer
+follow_why() {
+	answer=$(heddle a why --json "$@") || :
+	on_host a sh -ec "$(jq -r .fix <<<"$answer" | sed "s|^heddle |$HEDDLE --cni-plugin-path $PLUGINS |")"
+}
+
+# bats test_tags=slow
+@test "why's advice for Docker's networks stays with its network, or says when it ends" {
+	local answer
+	docker_host a
+	listen a 5432
+	network_new a shop --subnet 172.30.0.0/24
+	run_tracked app shop
+	follow_why app 172.30.0.1:5432
+	jq -e '.fix | startswith("ufw allow in on ")' <<<"$answer"
+	jq -e '.lasts == null' <<<"$answer"
+	docker a rm --force app
+	docker a network rm shop
+	network_new a guest --subnet 172.30.0.0/24
+	network_new a shop --subnet 172.31.0.0/24 -o allow-egress=internet -o host_binding_ipv4=127.0.0.1
+	run_tracked other guest
+	server app shop -p 8080:80
+	answers 0 other 5432 172.30.0.1
+
+	follow_why app 172.31.0.1:5432
+	jq -e '.lasts | contains("Compose file")' <<<"$answer"
+	answers 1 app 5432 172.31.0.1
+	capture heddle a why "$B" "$A:8080"
+	[[ $out == *'published on 127.0.0.1 only'*'-p 0.0.0.0:8080:80'* ]] || fail "the default address"
+
+	docker a network create --subnet 172.29.0.0/24 -o com.docker.network.bridge.host_binding_ipv4=127.0.0.1 own
+	server plain own -p 8081:80
+	follow_why plain 172.29.0.1:5432
+	jq -e '.lasts | contains("needs a fixed subnet")' <<<"$answer"
+	answers 1 plain 5432 172.29.0.1
+	capture heddle a why "$B" "$A:8081"
+	[[ $out == *'published on 127.0.0.1 only'*'-p 0.0.0.0:8081:80'* ]] || fail "the default address"
+}
+
 @test "with iptables=false, ufw allow opens a port by TCP and UDP, also at one address, and an ingress list only restricts" {
 	docker_host a --iptables=false
 	network_new a web --ipv6 --subnet fd61:1::/64

@@ -238,7 +238,7 @@ fault_swapped_ports() {
 
 fault_published_on_loopback() {
 	says 1 ':8082' 'port 8082 is published on 127.0.0.1 only, for shop-proxy-1' \
-		"Write \"8082:80\", without an address, in ports of the service proxy in compose.yaml, which opens the port to other machines. $UP"
+		"Write \"8082:80\" in ports of the service proxy in compose.yaml, which opens the port to other machines. $UP"
 	run_compose_fix shop 's|127.0.0.1:8082:80|8082:80|'
 	works outside "$HOST:8082"
 }

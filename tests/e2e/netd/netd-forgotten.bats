@@ -103,6 +103,7 @@ type_recipe() {
 	heddle a node ls | grep -E ' a +forgotten .* locked out'
 	wait_for sees a b dead
 	container_misses a two "$one"
+	[[ $(heddle a why two "$one:80") == 'this node is locked out'* ]]
 	nodes_are b "b alive"
 	heddle b network inspect spare
 	not log_has b "split brain"

@@ -178,6 +178,11 @@ pc_connects() { on_host pc socat -u /dev/null "TCP:$(host_ip a):8080,connect-tim
 	on_host b nft 'table inet own { chain pass { type filter hook forward priority 0; policy drop; ct state established accept; }; }'
 	not pc_connects
 	says a 1 'On b: heddle why --mesh outside ' :8080
+	b_says 1 'chain pass*meta mark '
+	on_host b sh -c "$fix"
+	wait_for pc_connects
+	on_host b nft 'insert rule inet own pass ct state new tcp dport 80 drop'
+	says a 1 'On b: heddle why --mesh outside ' :8080
 	b_says 1 'chain pass*saddr 10.99.0.0/24 '
 	on_host b sh -c "$fix"
 	wait_for pc_connects

@@ -13,7 +13,7 @@ CHANGING_COMMAND = re.compile(r"heddle (repair|attach|network (create|update|con
                               r"nsenter |ip +(-[46] +)?(netns exec|(rule|route|link|address) (add|replace|del|set))")
 PLACEHOLDER = re.compile(r"\b(ADDRESS|CLIENT|CONTAINER|NETWORK|ROUTER|SUBNET)\b")
 MAPPING = re.compile(r"(?:-p|--publish-add) (?:([\d.]+):)?(\d+):(\d+|PORT)(?:/(udp|tcp))?")
-ADMITS = re.compile(r"# This admits .*?from (?:all of )?(this host|any source|\S*\w:*)(?:.*? to (?:all of )?([\da-f]*[.:]\S*[\w:]))?")
+ADMITS = re.compile(r"# This admits .*?from (?:all of |the network )?(this host|any source|\S*\w:*).*? to (?:all of |the network )?(\S*[\w:])")
 SERVICE_UPDATE = re.compile(r"heddle service update( --\S+ \S+)+ \w+")
 
 
@@ -56,7 +56,10 @@ class Advice(NamedTuple):
         return contains_address(self.fix, addresses)
 
     def get_admitted(self) -> tuple[str, str]:
-        """Returns the source and the destination that the answer gives for its firewall rule; "" for one that it does not give."""
+        """Returns the source and the destination that the answer gives for its firewall rule; "" if it gives none.
+
+        Each is an address, a subnet or the name of a network.
+        """
         found = ADMITS.search(self.text)
         return found.groups("") if found else ("", "")
 
@@ -67,6 +70,10 @@ class Advice(NamedTuple):
     @property
     def ends_with_reboot(self) -> bool:
         return "lasts until the next reboot" in self.text
+
+    @property
+    def needs_fixed_subnet(self) -> bool:
+        return "needs a fixed subnet" in self.text
 
     @property
     def ends_with_restart(self) -> bool:

@@ -84,9 +84,10 @@ firewall_save() {
 	for tool in iptables ip6tables iptables-legacy; do at_place "$1" $tool-save >"/run/saved/$1/$tool" 2>/dev/null || :; done
 }
 
-# firewall_reload PLACE: only ufw's own files have changed meanwhile
+# firewall_reload PLACE: only ufw's own files have changed meanwhile.  A single host loads them as at a boot, without heddle's tables.
 firewall_reload() {
 	local tool
+	[[ $1 != host ]] || nft list tables | sed -n '/ heddle/s/^/delete /p' | nft -f -
 	[[ ! -s /run/saved/$1/nft ]] || at_place "$1" nft "delete table inet filter; include \"/run/saved/$1/nft\""
 	for tool in iptables ip6tables iptables-legacy; do
 		[[ ! -s /run/saved/$1/$tool ]] || at_place "$1" $tool-restore <"/run/saved/$1/$tool"

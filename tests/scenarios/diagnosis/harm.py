@@ -37,16 +37,16 @@ def is_named_by_mapping(opening: Opening, advice: Advice, mapping: Mapping, old:
 def is_named_by_rule(opening: Opening, advice: Advice) -> bool:
     """A rule is for the source and the destination that the answer gives, and for one port.  One that only accepts replies lacks the source or the port."""
     (connection, server), arrival = opening.reach, opening.arrival
-    if advice.has_word(VXLAN_PORT):
+    if advice.has_word(VXLAN_PORT) or "heddle's own settings allow" in advice.text:
         return opening.was_healthy
     sources = [arrival.source, *opening.client_addresses]
     if ":" in connection.address and ":" not in arrival.source:  # heddle-ports relays it, from the gateway's address
         sources.append(opening.server_addresses[0].rpartition(".")[0] + ".1")
     source, destination = advice.get_admitted()
-    has_source = connection.client == advice.question.client or source == "any source" or contains_address(source, sources)
+    has_source = connection.client == advice.question.client or source in ("any source", *opening.client_networks) or contains_address(source, sources)
     if has_source and connection.is_by_name and advice.has_word(DNS_PORT):
         return opening.was_healthy
-    if server not in advice.question.servers and not contains_address(destination, opening.server_addresses):
+    if server not in advice.question.servers and destination not in opening.server_networks and not contains_address(destination, opening.server_addresses):
         return False
     has_port = advice.has_word(connection.protocol) and (advice.has_word(connection.port) or advice.has_word(arrival.port))
     if re.search(r"dport|ufw ", advice.fix):

@@ -263,6 +263,25 @@ class Trial:
                     if reach not in self.healthy or reach.connection.is_of_bystander and not reach.connection.tasks]
         self.record["opened_later"] = [str(opening.reach) for opening in openings if not any(harm.is_named(opening, advice) for advice in self.followed)]
 
+    def try_subnet_takeover(self) -> None:
+        """Gives the bystander the subnet of a network that a firewall rule has admitted, as Compose does if it starts projects in another order."""
+        rules = [advice for advice in self.followed if lasting.changes_firewall(advice)]
+        clients = [self.containers[advice.question.client] for advice in rules if advice.question.client in self.containers]
+        if not clients or clients[0].network.kind != "bridge" or clients[0].host != "host":
+            return
+        network, bystander = clients[0].network, self.containers["bystander-host"]
+        members = [name for name in self.containers if network.name in self.get_networks(name)]
+        if any(advice.needs_fixed_subnet or advice.ends_with_restart for advice in rules) or any(client.has_fixed_address for client in clients):
+            return
+        tried = [connection for connection in self.connections
+                 if connection.is_of_bystander and connection.server in ADDRESSES and ":" not in connection.address]
+        tried += [connection._replace(address=f"{network.prefix}.1") for connection in tried if connection.server == "host"]
+        allowed = {(reach.server, reach.connection.port) for reach in self.reached if reach.connection.is_of_bystander}
+        run_in_bed("; ".join([*(f"heddle detach {name}" for name in (*members, bystander.name)), f"heddle network rm {network.name} apart",
+                              f"heddle network create --subnet {network.prefix}.0/24 apart", f"heddle attach --network apart {bystander.name}"]))
+        opened = [reach for reach in self.traffic.try_all(sorted(set(tried)), IDLE_S) if (reach.server, reach.connection.port) not in allowed]
+        self.record["opened_later"] += [f"{reach} from the subnet of {network.name}" for reach in opened]
+
     def try_fixes(self, answers: dict[Connection, Record]) -> None:
         """Follows the advice for some of the failures."""
         failures = {connection: answer.get("second", answer) for connection, answer in answers.items() if not answer["works"]}
@@ -276,6 +295,7 @@ class Trial:
             self.follow(get_advice(connection), 80 if connection.protocol == "tcp" else 5000)
         if self.cured:
             self.try_lasting()
+            self.try_subnet_takeover()
 
 
 def get_working(reached: dict[Reach, Arrival] | set[Reach]) -> set[Connection]:

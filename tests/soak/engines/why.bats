@@ -86,7 +86,7 @@ of_docker() {
 	on_host a sh -ec 'cp -a /etc/ufw /etc/default /run && mount --bind /run/ufw /etc/ufw && mount --bind /run/default /etc/default'
 	on_host a ufw --force enable
 	why 1 'ufw drops packets to port 81 of this host' 10.30.0.1:81
-	[[ $fix == 'ufw allow proto tcp from 10.30.0.'*' to 10.30.0.1 port 81' ]]
+	[[ $fix == 'ufw allow '*' port 81' ]]
 	assert_fixed 10.30.0.1:81
 	on_host a ufw route deny proto tcp to 10.99.0.2 port 80
 	why 1 'ufw drops packets to port 80 of 10.99.0.2' 10.99.0.2:80

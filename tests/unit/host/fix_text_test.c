@@ -141,7 +141,6 @@ static void nft_gets_only_names_that_it_reads_as_one_word(void **)
 		assert_false(fix_is_safe_nft_name(unsafe[i]));
 }
 
-/* fix-effects.c reads the words of a fix, so it must follow when those of a row change. */
 static void a_fix_says_what_it_opens_and_when_it_ends(void **)
 {
 	static const struct {
@@ -153,7 +152,7 @@ static void a_fix_says_what_it_opens_and_when_it_ends(void **)
 		{ CAUSE_INTERNAL, "what they reach", NULL },
 		{ CAUSE_HOST_ACCESS_OFF_SERVER, "this host and all containers", NULL },
 		{ CAUSE_ANTI_SPOOFING, "any address", NULL },
-		{ CAUSE_GATEWAY_ISOLATED, "and this host", NULL },
+		{ CAUSE_GATEWAY_ISOLATED, "this host and all containers", NULL },
 		{ CAUSE_ON_LOOPBACK, "everyone", NULL },
 		{ CAUSE_ON_OTHER_ADDRESS, "everyone", NULL },
 		{ CAUSE_MACVLAN_TARGET, "that container", "network configuration" },
@@ -169,13 +168,13 @@ static void a_fix_says_what_it_opens_and_when_it_ends(void **)
 		AUTO_JSON json_t *answer = json_object();
 		struct why w = { 0 };
 
-		snprintf(w.fix, sizeof(w.fix), "%s", causes[rows[i].cause].fix);
+		w.fix_traits = cause_get_fix_traits(rows[i].cause);
 		fix_add_effects(&w, answer);
 		if (!strstr(json_string_value(json_object_get(answer, "opens")) ?: "-",
 			    rows[i].opens ?: "-") ||
 		    !strstr(json_string_value(json_object_get(answer, "lasts")) ?: "-",
 			    rows[i].lasts ?: "-"))
-			fail_msg("%s", w.fix);
+			fail_msg("%s", causes[rows[i].cause].fix);
 	}
 }
 

@@ -307,6 +307,7 @@ int network_def_parse_create_request(const struct jnode *params, struct network_
 	if (r < 0)
 		return r;
 	d.vni = d.options.vni;
+	d.is_shared_by_two = true;
 	*ret = d;
 	d = (struct network_def){ 0 };
 
@@ -317,6 +318,7 @@ static int parse_vni_and_address_spaces(const struct jnode *n, struct network_de
 {
 	static const struct jn_key keys[] = {
 		{ "vni", JN_U32, offsetof(struct network_def, vni), 1, VNI_MAX },
+		{ "sharedByTwo", JN_BOOL, offsetof(struct network_def, is_shared_by_two) },
 		{ 0 },
 	};
 	struct jnode subnets;
@@ -376,6 +378,8 @@ char *network_def_serialize(const struct network_def *d)
 					    json_hex_string(d->address_spaces[i].bytes,
 							    GRANT_ID_LEN));
 		json_object_set_new(body, "vni", json_integer(d->vni));
+		if (d->is_shared_by_two)
+			json_object_set_new(body, "sharedByTwo", json_true());
 	}
 	json_object_del(body, "created");
 

@@ -6,6 +6,7 @@
  * itself (name, time), and with
  *
  *	"vni": 4096			if the network has swarm scope
+ *	"sharedByTwo": true		likewise, since 3.1.0
  *	"subnets": [{ …, "space": "<32 hex>" }]
  *
  * "space" identifies the subnet's address space, in which an address is its offset from the start
@@ -36,6 +37,11 @@ struct network_def {
 	struct driver_options options; /* borrowed from @net */
 	uint32_t vni;		       /* 0: not a swarm network, or not allocated yet */
 	struct grant_id address_spaces[NETWORK_DEF_SUBNETS]; /* indexed like net.subnets */
+	/*
+	 * A cluster of two gives a share of it without a drain.  Not of an older network, where a share
+	 * could take the fixed address of a container that was stopped during the upgrade.
+	 */
+	bool is_shared_by_two;
 };
 
 void network_def_clear(struct network_def *d);

@@ -35,8 +35,6 @@ static const char *explain_result(enum share_result result)
 		       "its store";
 	case SHARE_NO_TAKER:
 		return "the other nodes are down or drained, or have returned their shares";
-	case SHARE_FEW_MEMBERS:
-		return "a cluster of two hosts shares nothing";
 	case SHARE_FEW_ADDRESSES:
 		return "too few are free";
 	default:
@@ -62,9 +60,9 @@ static void record_result(struct share_scan *scan, const char *space_name, enum 
 }
 
 static void share_space(struct share_scan *scan, const char *space_name,
-			const struct grant_id *space, struct span within)
+			const struct grant_id *space, struct span within, bool needs_third_member)
 {
-	const struct share_offer offer = { *space, within, scan->is_for_drain };
+	const struct share_offer offer = { *space, within, scan->is_for_drain, needs_third_member };
 	const struct cluster *cluster = scan->nets->cluster;
 
 	record_result(scan, space_name,
@@ -103,7 +101,8 @@ static void share_network(struct share_scan *scan, const struct cluster_network 
 		(void)blocks_set_allocation_bounds(cluster_block_allocator(n->nets->cluster),
 						   &n->def.address_spaces[i],
 						   subnet_alloc_range(subnet), NULL);
-		share_space(scan, space_name, &n->def.address_spaces[i], range_without_edges);
+		share_space(scan, space_name, &n->def.address_spaces[i], range_without_edges,
+			    !n->def.is_shared_by_two);
 	}
 }
 
@@ -119,7 +118,7 @@ static void run_scan(struct share_scan *scan)
 	n_pools = cluster_list_pool_spaces(nets->cluster, pools);
 	for (size_t i = 0; i < n_pools; i++)
 		share_space(scan, "the pools of VNIs and subnets", &pools[i],
-			    (struct span){ 0, UINT64_MAX });
+			    (struct span){ 0, UINT64_MAX }, false);
 	for (const struct cluster_network *n = nets->networks;
 	     n && scan->n_grants < GRANTS_PER_SCAN; n = n->next)
 		share_network(scan, n);

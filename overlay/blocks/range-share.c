@@ -9,8 +9,6 @@
 #include "overlay/members/member-profile.h"
 #include "overlay/members/members.h"
 
-#define SHARE_MIN_MEMBERS 3
-
 /* Return the grantee of @grant; NULL if that is this node, has left or was forgotten. */
 static const struct member *find_other_grantee(const struct blocks *b, const struct grant *grant)
 {
@@ -150,8 +148,8 @@ enum share_result share_give_if_needed(struct blocks *b, const struct share_offe
 	if (!offer->is_for_drain && has_had_share(b, map, NULL))
 		return SHARE_NOT_NEEDED;
 	n_members = count_required_members(b, &no_replies, &n_others);
-	if (n_members < SHARE_MIN_MEMBERS)
-		return n_members == 1 ? SHARE_NOT_NEEDED : SHARE_FEW_MEMBERS;
+	if (n_members == 1 || (n_members == 2 && offer->needs_third_member && !offer->is_for_drain))
+		return SHARE_NOT_NEEDED;
 	taker = choose_taker(b, map);
 	if (!taker)
 		return SHARE_NO_TAKER;

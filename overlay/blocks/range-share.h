@@ -23,14 +23,14 @@ struct share_offer {
 	struct span shareable_range; /* the addresses that may be shared */
 	/* This node is about to be switched off, so holders that are off or drained do not count. */
 	bool is_for_drain;
+	bool needs_third_member; /* of two members, only one that drains gives a share */
 };
 
 enum share_result {
 	SHARE_NOT_NEEDED, /* another member has a range or has had a share, or this node has none */
 	SHARE_GIVEN,
-	SHARE_NOT_READY,   /* this node cannot trust or write its ledger yet: try again */
-	SHARE_NO_TAKER,	   /* no other member is alive, not drained, and without an earlier share */
-	SHARE_FEW_MEMBERS, /* the cluster has only two */
+	SHARE_NOT_READY, /* this node cannot trust or write its ledger yet: try again */
+	SHARE_NO_TAKER,	 /* no other member is alive, not drained, and without an earlier share */
 	SHARE_FEW_ADDRESSES, /* the share would be smaller than SHARE_MIN_ADDRESSES */
 };
 

@@ -445,11 +445,11 @@ static void share_networks(struct sim *s)
 	const struct world *w = world_of(s);
 
 	for (const struct network *n = w->networks; n < w->networks + NETWORKS; n++)
-		expect(s, offer_shares(s, n) <= (w->n_up >= 3 ? 1U : 0U),
+		expect(s, offer_shares(s, n) <= (w->n_up >= 2 ? 1U : 0U),
 		       "too many shares were given");
 	wait_for_agreement(s, "the hosts disagree after a share");
 	for (const struct network *n = w->networks; n < w->networks + NETWORKS; n++)
-		expect(s, w->n_up < 3 || count_owners(s, n) >= 2, "a network has only one owner");
+		expect(s, w->n_up < 2 || count_owners(s, n) >= 2, "a network has only one owner");
 }
 
 static void pass_one_host(struct sim *s, uint32_t size)

@@ -94,14 +94,16 @@ own_addresses() { network_inspect "$1" "$2" | jq -r '.own | join(" ")'; }
 
 @test "hosts leave both ends of a subnet to containers, and the address that their first container requests" {
 	local last
-	cluster_start a b
+	cluster_start a
 	heddle a network create --driver overlay --subnet 10.77.0.0/24 --ipv6 --subnet fd77::/64 web
-	network_everywhere web a b
 	container_attach a first --network web
 	[[ $(container_address a first 4) == 10.77.0.2 && $(container_address a first 6) == fd77::2 ]]
 	[[ $(own_addresses a web) == '10.77.0.239 fd77::3fff:ffff:ffff:ffff' ]]
 	container_new a late
 	fails_with '10.77.0.239 in network web is the address of node a' heddle a attach --network web --ip 10.77.0.239 late
+	host_start b
+	cluster_join b a
+	network_everywhere web b
 	# b would take the first of these.
 	for last in 238 3 254; do
 		container_attach b "c$last" --network web --ip "10.77.0.$last"

@@ -17,7 +17,7 @@ churn() { on_host "$1" "$TOP_DIR/tests/lib/py/network_churn.py" "$2" 10.21.0.0/2
 	local id
 	cluster_start a b
 	id=$(node_id b)
-	heddle b network create --scope swarm --subnet 10.20.0.0/24 web
+	heddle b network create --scope swarm --subnet 10.20.0.0/27 web # too small for a share
 	settle a b
 	on_host b nft "add table ip cut; add chain ip cut in { type filter hook input priority 0; }; add rule ip cut in iifname eth0 drop"
 	wait_for sees b a dead
@@ -35,10 +35,13 @@ churn() { on_host "$1" "$TOP_DIR/tests/lib/py/network_churn.py" "$2" 10.21.0.0/2
 
 @test "a leave hands over the ranges of all networks, and none of removed ones" {
 	local entries
-	cluster_start a b
-	heddle b network create --scope swarm --subnet 10.20.0.0/24 web
+	cluster_start a c
+	wait_for has_given_shares a
+	host_start b
+	cluster_join b a
+	heddle b network create --scope swarm --subnet 10.20.0.0/27 web
 	churn b 50
-	settle a b
+	settle a b c
 	entries=$(netd_ask b status | jq .cluster.ledger.entries)
 	[[ -z $(heddle b cluster leave 2>&1) ]]
 	container_attach a c1 --network web

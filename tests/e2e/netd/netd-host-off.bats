@@ -90,14 +90,43 @@ work_without_each() {
 	work_without_each
 }
 
-@test "two hosts share nothing: a drain warns, netd answers while a create waits, and doctor names the owner" {
-	local create
+@test "the second of two hosts takes over" {
 	cluster_start a b
 	heddle a network create --driver overlay web
+	wait_for holds_share b b web
+	settle a b
+	host_off a
+	container_attach b c1 --network web
+	heddle b network create --driver overlay more
+}
+
+# bats test_tags=slow
+@test "of two hosts, an overlay of 3.0.0 is shared only by a drain" {
+	build_before 3.0.0
+	host_start a b
+	NETD=$BEFORE cluster_found a
+	cluster_join b a
+	heddle a network create --driver overlay old
+	netd_stop a
+	netd_start a
+	heddle a network create --driver overlay new
+	wait_for holds_share b b new
+	not holds_share b b old
+	[[ -z $(heddle a node drain 2>&1) ]]
+	wait_for holds_share b b old
+}
+
+@test "without a share, a drain warns, netd answers while a create waits, and doctor names the owner" {
+	local create
+	host_start a b
+	netd_configure a 'default-pools = 10.64.0.0/22 size 24'
+	cluster_found a
+	cluster_join b a
+	heddle a network create --driver overlay --subnet 10.30.0.0/27 web
 	settle a b
 	run heddle a node drain
-	[[ $status -eq 0 && $output == *'a share of the pools of VNIs and subnets, network web: a cluster of two hosts'* ]]
-	[[ -z $(ranges a b) ]]
+	[[ $status -eq 0 && $output == *'network web: too few are free'* ]]
+	not holds_share a b web
 	host_off a
 	wait_for sees b a dead
 
@@ -108,7 +137,7 @@ work_without_each() {
 	netd_answers b
 	[[ ! -s $BATS_TEST_TMPDIR/create ]]
 	not wait "$create"
-	grep 'other nodes assign the VNIs' "$BATS_TEST_TMPDIR/create"
+	grep 'other nodes assign the subnets' "$BATS_TEST_TMPDIR/create"
 
 	container_new b c1
 	fails_with 'belong to node a, which does not respond' heddle b attach --network web c1

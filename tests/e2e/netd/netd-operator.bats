@@ -163,13 +163,17 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 phase_is_up() { [[ $(netd_ask "$1" status | jq -r .cluster.phase) == up ]]; }
 
 @test "a node that is cut off before it owns VNIs names the nodes that it waits for" {
-	cluster_start a b
+	cluster_start a c
+	wait_for has_given_shares a
+	host_start b
+	cluster_join b a
+	settle a b c
 	on_host b ip link set eth0 down
 	fails_with "other nodes assign the VNIs, and none has answered yet" \
 		heddle b network create --scope swarm --subnet 10.77.0.0/24 blau
 	wait_for is_alone b
 	on_host b ip link set eth0 up
-	settle a b
+	settle a b c
 	heddle b network create --scope swarm --subnet 10.77.0.0/24 blau
 }
 

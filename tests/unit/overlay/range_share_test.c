@@ -152,11 +152,16 @@ static void only_a_drain_replaces_the_share_of_a_dead_holder(void **)
 	assert_int_equal(give(), SHARE_NO_TAKER);
 }
 
-static void two_members_share_nothing(void **)
+static void two_members_share_an_old_space_only_for_a_drain(void **)
 {
 	set_state(&peers[1], MEMBER_LEFT);
 	set_state(&peers[2], MEMBER_LEFT);
-	assert_int_equal(give(), SHARE_FEW_MEMBERS);
+	offer.needs_third_member = true;
+	assert_int_equal(give(), SHARE_NOT_NEEDED);
+	offer.is_for_drain = true;
+	assert_int_equal(give(), SHARE_GIVEN);
+	create_subnet(256);
+	assert_int_equal(give(), SHARE_GIVEN);
 }
 
 static void a_peer_confirms_the_ledger_before_and_after_a_share(void **)
@@ -180,7 +185,7 @@ int main(void)
 		TEST(a_share_has_no_used_quarantined_or_singly_granted_address),
 		TEST(a_returned_share_is_replaced_only_after_its_holder_has_left),
 		TEST(only_a_drain_replaces_the_share_of_a_dead_holder),
-		TEST(two_members_share_nothing),
+		TEST(two_members_share_an_old_space_only_for_a_drain),
 		TEST(a_peer_confirms_the_ledger_before_and_after_a_share),
 	};
 

@@ -14,6 +14,7 @@
 #include "cli/services/port-warnings.h"
 #include "host/base/netd-request.h"
 #include "host/base/progress-and-warnings.h"
+#include "lib/base/allow-list.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
@@ -242,6 +243,29 @@ static void warn_of_encrypted_ports(const struct host_conf *host_conf)
 		}
 }
 
+/* @self: "cluster" of netd's status */
+static void advise_public_member(const struct host_conf *host_conf, const json_t *self)
+{
+	AUTO_JSON json_t *node = NULL, *list = NULL;
+	const json_t *net;
+	struct ip_addr ip;
+	size_t i;
+
+	(void)netd_request_send(host_conf, "node.inspect",
+				json_pack("{s:s}", "node", json_text(self, "id")), NETD_REQUEST_MS,
+				&node, NULL);
+	if (ip_parse(json_text(node, "ip"), &ip) < 0 || allow_get_scope(&ip) != ALLOW_SCOPE_PUBLIC)
+		return;
+	printf("Note: this host's address is public, so new overlays are encrypted. Open UDP ports "
+	       "51840 and 51841 (wireguard-port in netd.conf, and the next one) between all "
+	       "hosts.\n");
+	(void)netd_request_send(host_conf, "network.list", json_object(), NETD_REQUEST_MS, &list,
+				NULL);
+	json_array_foreach(json_object_get(list, "networks"), i, net)
+		if (json_object_get(net, "plainInPublic"))
+			notice_warn("%s", json_text(net, "plainInPublic"));
+}
+
 static int cmd_cluster_join(const struct host_conf *host_conf, struct command_line *line,
 			    struct err *e)
 {
@@ -300,6 +324,7 @@ static int cmd_cluster_join(const struct host_conf *host_conf, struct command_li
 		return 0;
 	}
 	printf("This host has joined the cluster as node %s.\n", json_text(self, "name"));
+	advise_public_member(host_conf, self);
 	advice = netd_join_get_key_advice(host_conf->netd_socket);
 	if (advice)
 		printf("Note: %s.\n", advice);

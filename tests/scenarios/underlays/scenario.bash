@@ -115,9 +115,9 @@ admits() { on_host "$1" nft list table inet heddle_overlay | grep -qF "${OWN[$2]
 filter_dropped() { on_host "$1" nft list chain inet heddle_overlay "$2" | grep -q 'packets [1-9]'; }
 
 traffic_start() {
-	local host options=()
-	! has_option encrypted || options=(-o encrypted)
-	heddle a network create --scope swarm --subnet 10.20.0.0/16 "${options[@]}" web >/dev/null
+	local host encrypted=false
+	! has_option encrypted || encrypted=true
+	heddle a network create --scope swarm --subnet 10.20.0.0/16 -o encrypted=$encrypted web >/dev/null
 	network_everywhere web a b
 	for host in a b; do container_attach "$host" c1 --network web; done
 	AT_B=$(container_address b c1 4)
@@ -129,7 +129,7 @@ traffic_start() {
 # missing_route_is_named: by b's join, which has succeeded, and by what its user tries next
 missing_route_is_named() {
 	local said cause="the route to node a (${OWN[a]}) is \"default via 198.18.2.1 dev pub0\"*add a route to ${OWN[a]}*new cluster*--tunnel"
-	heddle a network create --scope swarm --subnet 10.20.0.0/16 web >/dev/null
+	heddle a network create --scope swarm --subnet 10.20.0.0/16 -o encrypted=false web >/dev/null
 	wait_for has_conflist b web
 	container_new b c1
 	for said in "$JOINED" "$(heddle b cluster status)" "$(heddle b doctor)" "$(heddle b attach --network web c1 2>&1)"; do

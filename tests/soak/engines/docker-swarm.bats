@@ -32,7 +32,7 @@ port_forwards_to_tasks() {
 	need_dockerd
 	local error
 	swarm_start a b
-	heddle a network create --driver overlay --scope swarm --dns --ipv6 --subnet 10.70.7.0/24 web >/dev/null
+	heddle a network create --driver overlay --scope swarm -o encrypted=false --dns --ipv6 --subnet 10.70.7.0/24 web >/dev/null
 	wait_for has_config a web
 	wait_for has_config b web
 	heddle a docker-join --swarm --run web >/dev/null
@@ -97,7 +97,7 @@ back() {
 	need_dockerd
 	local ip
 	swarm_start a b
-	heddle a network create --driver overlay --scope swarm --subnet 10.70.7.0/24 web >/dev/null
+	heddle a network create --driver overlay --scope swarm -o encrypted=false --subnet 10.70.7.0/24 web >/dev/null
 	wait_for has_config a web
 	wait_for has_config b web
 	heddle a docker-join --swarm --run web >/dev/null
@@ -135,7 +135,7 @@ run_tasks_of_ipv4() { [[ $(tasks a b | grep -c '^10\.70\.7\.') == "$1" ]]; }
 @test "a host's tasks return after a power failure, also on a network that was recreated meanwhile" {
 	need_dockerd
 	swarm_start a b
-	heddle a network create --driver overlay --scope swarm --ipv6 --subnet 10.70.7.0/24 web >/dev/null
+	heddle a network create --driver overlay --scope swarm -o encrypted=false --ipv6 --subnet 10.70.7.0/24 web >/dev/null
 	wait_for has_config a web
 	wait_for has_config b web
 	heddle a docker-join --swarm --run web >/dev/null

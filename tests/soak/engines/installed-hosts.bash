@@ -135,7 +135,7 @@ network_up() {
 		;;
 	overlay)
 		netd_up
-		heddle a network create --driver overlay --scope swarm --attachable --ipv6 \
+		heddle a network create --driver overlay --scope swarm -o encrypted=false --attachable --ipv6 \
 			--subnet 10.70.0.0/24 --subnet fd00:70::/64 lows >/dev/null
 		;;
 	esac

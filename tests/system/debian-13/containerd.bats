@@ -95,7 +95,7 @@ from_pod() { on_host a nsenter --target "$(pod_pid "$1")" --net -- "${@:2}"; }
 	local pods=() pod i
 	on_host a netd init
 	daemon_start a netd netd
-	wait_for on_host a heddle network create --driver overlay --scope swarm --subnet 10.72.0.0/29 few
+	wait_for on_host a heddle network create --driver overlay -o encrypted=false --scope swarm --subnet 10.72.0.0/29 few
 	wait_for has_network few
 	for i in {1..8}; do
 		pod=$(cri run "pod$i" 2>"$BATS_FILE_TMPDIR/refused") || break

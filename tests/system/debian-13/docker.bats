@@ -181,7 +181,7 @@ start() { docker a run --detach --name "$1" --network "${@:2}" bb; }
 @test "Docker, Podman and heddle attach share one cluster network" {
 	local pods=web
 	on_host a sh -c 'echo nameserver 203.0.113.2 >/etc/resolv.conf'
-	on_host a heddle network create --driver overlay --scope swarm --dns --subnet 10.20.0.0/16 web
+	on_host a heddle network create --driver overlay -o encrypted=false --scope swarm --dns --subnet 10.20.0.0/16 web
 	wait_for docker a network inspect web
 	if [[ $(debian_podman a --version) == *' 4.'* ]]; then
 		on_host a heddle install --engine podman --write

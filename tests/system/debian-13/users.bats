@@ -172,7 +172,7 @@ server_sees() { [[ $("${@:2}" </dev/null 2>/dev/null) == $1 ]]; }
 	on_host a sh -c 'mkdir -p /etc/heddle && echo "advertise = 203.0.113.1" >/etc/heddle/netd.conf && netd init'
 	daemon_start a netd netd
 	wait_for knows_nodes
-	on_host a heddle network create --driver overlay --attachable --subnet 10.93.0.0/24 span
+	on_host a heddle network create --driver overlay -o encrypted=false --attachable --subnet 10.93.0.0/24 span
 	echo 'alice span' | on_host a tee -a /etc/heddle/users
 	alice_podman a network create --driver heddle -o network=span span
 	on_host a ip netns add root

@@ -1,0 +1,94 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A new overlay is encrypted if a member has a public address.
+#
+# covers: netd/networks/{default,port}-encryption.c cli/cluster-membership.c
+
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; tests/lib sets variables
+load ../../lib/cluster
+
+setup() {
+	hosts_setup
+	host_start a b
+	on_host a ip route add 198.51.100.0/24 dev eth0
+	on_host b ip address add 198.51.100.2/24 dev eth0
+	netd_configure a "advertise = $(host_ip a)"
+	netd_configure b 'advertise = 198.51.100.2'
+	on_host b ip route replace 10.99.0.0/24 dev eth0 src 198.51.100.2
+	cluster_found a
+}
+teardown() { hosts_teardown; }
+
+is_encrypted() { heddle a network ls --format '{{.Name}} {{.Encrypted}}' | grep -qx "$1 true"; }
+has_no_wireguard() { ! on_host "$1" ip link show dev heddle-wg0 &>/dev/null; }
+
+# join_b: sets $output
+join_b() {
+	run heddle b cluster join "$(token_create a)" "$(host_ip a)"
+	[[ $status -eq 0 ]] || fail "$output"
+	settle a b
+}
+
+@test "after a public host has joined, new overlays are encrypted, and join and doctor name the plain ones" {
+	heddle a network create --driver overlay old
+	heddle a network create --driver overlay -o encrypted=false chosen
+	not is_encrypted old
+	netd_start b
+	join_b
+	[[ $output == *'Open UDP ports 51840 and 51841'* && $output != *chosen* ]]
+	[[ $output == *'network old is not encrypted, and node b has the public address 198.51.100.2'* ]]
+
+	[[ $(heddle a network create --driver overlay shop 2>&1) != *arning* ]]
+	is_encrypted shop
+	wait_for has_no_wireguard a
+	wait_for has_no_wireguard b
+	network_everywhere shop b
+	container_attach a c1 --network shop
+	container_attach b c2 --network shop
+	on_host b nft 'table inet plain { chain input { type filter hook input priority -400; iifname eth0 udp dport 4789 drop; }; }'
+	will_reach a c1 "$(container_address b c2 4)"
+	run heddle a doctor
+	[[ $output == *'network old is not encrypted'* && $output != *'network '@(shop|chosen)' is not'* ]]
+}
+
+@test "a blocked port refuses the network, and both ways on work" {
+	netd_start b
+	join_b
+	on_underlay nft 'table bridge provider { chain forward { type filter hook forward priority 0; udp dport 51840 drop; }; }'
+	fails_with 'node b: WireGuard has no session' heddle a network create --driver overlay shop
+	[[ $output == *'open UDP ports 51840 and 51841'*'-o encrypted=false'* ]]
+	has_no_conflist a shop
+	wait_for has_no_wireguard b
+	heddle a network create --driver overlay -o encrypted=false plain
+	not is_encrypted plain
+	on_underlay nft delete table bridge provider
+	heddle b network create --driver overlay shop
+	wait_for is_encrypted shop
+}
+
+@test "a member without WireGuard refuses the network, and a dead one is not asked" {
+	! on_host b ip link add probe type wireguard 2>/dev/null || skip "the kernel has WireGuard"
+	NETD=$(netd_without_wireguard) netd_start b
+	join_b
+	fails_with 'node b: that node reports' heddle a network create --driver overlay shop
+	fails_with 'wireguard-go' heddle b network create --driver overlay shop
+	netd_stop b
+	wait_for sees a b dead
+	heddle a network create --driver overlay shop
+	is_encrypted shop
+}
+
+# bats test_tags=slow
+@test "beside 3.0.0 the overlay stays plain, with a warning" {
+	build_before 3.0.0
+	NETD=$BEFORE netd_start b
+	join_b
+	run heddle a network create --driver overlay shop
+	[[ $status -eq 0 && $output == *'network shop is not encrypted'*'-o encrypted'* ]]
+	not is_encrypted shop
+	network_everywhere shop b
+	heddle a network rm shop
+	heddle a network create --driver overlay -o encrypted shop
+	is_encrypted shop
+}

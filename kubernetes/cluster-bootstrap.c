@@ -165,11 +165,20 @@ static bool has_just_joined_cluster(const struct bootstrap_view *v)
 	return !me || (state_age_s && json_integer_value(state_age_s) < JOIN_GRACE_S);
 }
 
+bool bootstrap_is_tag_foreign(const struct bootstrap_view *v)
+{
+	const char *tag = json_text(v->cluster_status, "tag");
+
+	return *tag && *v->kube_system_uid && strcmp(tag, v->kube_system_uid) != 0;
+}
+
 static struct plan plan_bootstrap_as_member(const struct bootstrap_view *v)
 {
 	const char *id = json_text(v->cluster_status, "id"), *deleted_node_name;
 
 	if (json_is_true(json_object_get(v->cluster_status, "locked_out")))
+		return (struct plan){ .step = PLAN_LEAVE };
+	if (!v->secret && bootstrap_is_tag_foreign(v))
 		return (struct plan){ .step = PLAN_LEAVE };
 	if (!v->secret)
 		return (struct plan){ .step = PLAN_RESTORE };
@@ -191,6 +200,9 @@ static struct plan plan_bootstrap_as_member(const struct bootstrap_view *v)
 	}
 	if (!json_is_true(json_object_get(v->cluster_status, "admitter")))
 		return (struct plan){ .step = PLAN_ADMIT };
+	if (*v->kube_system_uid &&
+	    strcmp(json_text(v->cluster_status, "tag"), v->kube_system_uid) != 0)
+		return (struct plan){ .step = PLAN_TAG };
 	if (is_cluster_leader(v)) {
 		deleted_node_name = find_other_node_in_secret(v, v->secret, false);
 		if (deleted_node_name && !find_netd_member(v, "name", deleted_node_name))

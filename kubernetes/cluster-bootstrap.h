@@ -20,6 +20,10 @@
  * cluster waits for possible members before it creates a new cluster, and no member leaves unless
  * the Secret has a different key or the member is locked out.
  *
+ * The exception is a new Kubernetes cluster, which has no Secret yet.  A member therefore tags its
+ * netd with the UID of the namespace kube-system, which only a new cluster changes, and leaves instead
+ * of restoring the Secret if that differs.  A member that the Secret lists adopts the current UID.
+ *
  * A node that the cluster has forgotten leaves, and joins as a new member. Its addresses belong to
  * others by then, so the leave is not forced: netd refuses it until the last pod with one is gone.
  *
@@ -47,6 +51,7 @@ enum plan_step {
 	PLAN_JOIN,	   /* netd: join the existing members */
 	PLAN_LEAVE, /* netd: leave a cluster that is not the Secret's, or has forgotten this node */
 	PLAN_ADMIT, /* netd: import the key, to admit other nodes */
+	PLAN_TAG,   /* netd: store the UID of kube-system */
 	PLAN_NETWORK, /* netd: create the pod network */
 	PLAN_SERVE,   /* steady state */
 };
@@ -61,6 +66,7 @@ struct bootstrap_view {
 	const json_t *secret;		     /* the Secret's decoded data; NULL: no Secret */
 	const json_t *deleted_secret;	     /* the same for the deleted Secret; or NULL */
 	const char *secret_public_key_hex;   /* the Secret's public key in hex; "": unusable */
+	const char *kube_system_uid;	     /* "": unknown */
 	bool other_node_is_ready;	     /* another Node is Ready, and may be a member */
 	bool secret_wait_expired; /* the Secret has long been missing or without members */
 	bool has_pod_network;	  /* the pod network exists */
@@ -71,6 +77,9 @@ struct plan {
 	const char *wait_reason;
 	char member_name[NODES_NAME_LEN];
 };
+
+/* Whether netd's tag is that of another Kubernetes cluster. */
+bool bootstrap_is_tag_foreign(const struct bootstrap_view *v);
 
 /* The next step of this node. */
 struct plan bootstrap_plan_next_step(const struct bootstrap_view *v);

@@ -44,6 +44,7 @@
 
 #define SECRET		    "heddle-cluster"
 #define KUBEADM_CONFIG_PATH "/api/v1/namespaces/kube-system/configmaps/kubeadm-config"
+#define KUBE_SYSTEM_PATH    "/api/v1/namespaces?fieldSelector=metadata.name%3Dkube-system"
 #define BASE64		    sodium_base64_VARIANT_ORIGINAL
 
 /* The Secret that all nodes read and write; see cluster-bootstrap.h. */
@@ -64,7 +65,9 @@ struct agent {
 	char legacy_name[NODES_NAME_LEN]; /* see node_to_legacy_member_name() */
 	struct agent_secret secret;
 	struct nodes nodes;
-	bool nodes_synced;
+	bool nodes_synced, kube_system_synced;
+	char kube_system_uid[64];      /* "": the API server has no such namespace */
+	int pod_start_verdict;	       /* the result of check_pod_start() */
 	json_t *netd_status, *members; /* netd's last responses */
 	json_t *pod_network;	       /* from netd's network.list; NULL: there is none */
 	char *kubeadm_cidrs; /* kubeadm's podSubnet; "": it has none; NULL: not read yet */
@@ -123,6 +126,57 @@ static void on_kube_node_list_synced(void *ctx)
 
 	a->nodes_synced = true;
 	schedule_overlay_reconcile(a);
+}
+
+/* ---- the identity of the Kubernetes cluster -------------------------------- */
+
+static void on_kube_system_updated(void *ctx, json_t *object)
+{
+	struct agent *a = ctx;
+
+	snprintf(a->kube_system_uid, sizeof(a->kube_system_uid), "%s",
+		 json_text(json_object_get(object, "metadata"), "uid"));
+}
+
+static void on_kube_system_deleted(void *ctx, const char *, const char *)
+{
+	on_kube_system_updated(ctx, nullptr);
+}
+
+static void on_kube_system_synced(void *ctx)
+{
+	struct agent *a = ctx;
+
+	a->kube_system_synced = true;
+	schedule_overlay_reconcile(a);
+}
+
+/* A pod with an address of a former Kubernetes cluster would keep netd from leaving. */
+static int check_pod_start(void *ctx, const char *network, const struct ip_addr *, struct err *e)
+{
+	const struct agent *a = ctx;
+
+	if (strcmp(network, PODS_NETWORK) != 0)
+		return 0;
+	if (a->pod_start_verdict != -EAGAIN)
+		return a->pod_start_verdict;
+
+	return err_cni(
+		e, CNI_E_AGAIN,
+		"this node still has the pod network of a former Kubernetes cluster; see its "
+		"condition HeddleReady");
+}
+
+static void update_pod_start_verdict(struct agent *a, const struct bootstrap_view *v)
+{
+	const int before = a->pod_start_verdict;
+
+	if (!v->members)
+		return;
+	a->pod_start_verdict = a->last_step == PLAN_LEAVE && bootstrap_is_tag_foreign(v) ? -EAGAIN
+											 : 0;
+	if (before == -EINPROGRESS)
+		(void)policy_agent_enforce_now(a->node->policy_agent);
 }
 
 /* ---- the Secret ------------------------------------------------------------------------- */
@@ -640,6 +694,7 @@ static const char *const step_descriptions[] = {
 	[PLAN_JOIN] = "this node joins the cluster",
 	[PLAN_LEAVE] = "this node leaves its former cluster, to join that of the shared Secret",
 	[PLAN_ADMIT] = "this node imports the cluster key to admit other nodes",
+	[PLAN_TAG] = "this node records which Kubernetes cluster it belongs to",
 	[PLAN_NETWORK] = "this node creates the pods' network",
 	[PLAN_SERVE] = "this node is in the pods' network",
 };
@@ -685,6 +740,10 @@ static void execute_bootstrap_step(struct agent *a, const struct plan *p,
 		call_netd(a, "admitter.open", build_cluster_key_params(a), REQUEST_S,
 			  on_bootstrap_step_response);
 		break;
+	case PLAN_TAG:
+		call_netd(a, "cluster.tag", json_pack("{s:s}", "tag", a->kube_system_uid),
+			  REQUEST_S, on_bootstrap_step_response);
+		break;
 	case PLAN_NETWORK:
 		if (*a->node->settings->pod_cidr)
 			create_pod_network(a, a->node->settings->pod_cidr);
@@ -721,6 +780,7 @@ static void run_next_bootstrap_step(struct agent *a)
 		.secret = a->secret.values,
 		.deleted_secret = a->secret.deleted_values,
 		.secret_public_key_hex = a->secret.public_key_hex,
+		.kube_system_uid = a->kube_system_uid,
 		.other_node_is_ready =
 			nodes_any_other_is_ready(&a->nodes, a->node->settings->node_name),
 		.secret_wait_expired = ev_now(a->node->loop) - a->secret.founder_changed_at >
@@ -740,6 +800,7 @@ static void run_next_bootstrap_step(struct agent *a)
 	if (p.step != a->last_step && p.step != PLAN_WAIT)
 		log_info("%s", step_descriptions[p.step]);
 	a->last_step = p.step;
+	update_pod_start_verdict(a, &v);
 	if (p.step == PLAN_WAIT) {
 		err_msg(&a->node->not_ready_reason, EAGAIN, "%s", p.wait_reason);
 		timer_restart(a->node->loop, &a->timer, RETRY_S);
@@ -824,7 +885,7 @@ static void start_overlay_reconcile(struct agent *a)
 {
 	if (a->has_request_in_flight)
 		return;
-	if (!a->nodes_synced || !a->secret.synced) {
+	if (!a->nodes_synced || !a->secret.synced || !a->kube_system_synced) {
 		const char *watch_error = api_watch_last_error(a->node->api);
 
 		/*
@@ -864,6 +925,9 @@ int agent_start_overlay_mode(struct node *node, struct metrics *m, struct agent 
 	static const struct api_watch_handlers secrets = { .updated = on_secret_updated,
 							   .deleted = on_secret_deleted,
 							   .synced = on_secret_watch_synced };
+	static const struct api_watch_handlers kube_system = { .updated = on_kube_system_updated,
+							       .deleted = on_kube_system_deleted,
+							       .synced = on_kube_system_synced };
 	/* With this field selector, RBAC access to the one Secret is enough. */
 	AUTO_FREE char *path =
 		xasprintf("/api/v1/namespaces/%s/secrets?fieldSelector=metadata.name%%3D" SECRET,
@@ -884,6 +948,9 @@ int agent_start_overlay_mode(struct node *node, struct metrics *m, struct agent 
 	nodes_cache_init(&a->nodes, address.family);
 	api_list_and_watch(node->api, path, &secrets, a);
 	api_list_and_watch(node->api, "/api/v1/nodes", &nodes, a);
+	api_list_and_watch(node->api, KUBE_SYSTEM_PATH, &kube_system, a);
+	a->pod_start_verdict = -EINPROGRESS;
+	policy_agent_set_address_check(node->policy_agent, check_pod_start, a);
 	metrics_register(m, agent_metrics, a);
 	timer_restart(a->node->loop, &a->timer, SOON_S);
 	*ret = a;
@@ -895,6 +962,7 @@ void agent_stop_overlay_mode(struct agent *a)
 {
 	if (!a)
 		return;
+	policy_agent_set_address_check(a->node->policy_agent, nullptr, nullptr);
 	ev_timer_stop(a->node->loop, &a->timer);
 	clear_cached_secret(&a->secret);
 	nodes_cache_clear(&a->nodes);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* join-methods - the control methods cluster.init, cluster.join and leave */
+/* join-methods - the control methods cluster.init, cluster.join, cluster.tag and leave */
 #define LOG_AREA "cluster"
 
 #include <errno.h>
@@ -266,7 +266,23 @@ static void handle_cluster_leave(void *ctx, struct control_call *call, const str
 	cluster_defer_leave_reply(c, call);
 }
 
+/* Store a client's text with this node's membership.  The status has it until the node leaves. */
+static void handle_cluster_tag(void *ctx, struct control_call *call, const struct jnode *params)
+{
+	const struct cluster *c = ctx;
+	const char *tag = "";
+	struct err e = { 0 };
+
+	if (cluster_require_up(c, &e) < 0 || jn_get_str(params, "tag", &tag, &e) < 0 ||
+	    store_put(c->daemon->store, STORE_CLUSTER, CLUSTER_TAG_KEY, strlen(CLUSTER_TAG_KEY),
+		      tag, strlen(tag), STORE_DURABLE, &e) < 0)
+		control_reply_error(call, &e);
+	else
+		control_reply(call, nullptr);
+}
+
 const struct control_method cluster_join_methods[] = {
+	{ "cluster.tag", handle_cluster_tag },
 	{ "cluster.init", handle_cluster_init },
 	{ "cluster.join", handle_cluster_join },
 	{ "leave", handle_cluster_leave },

@@ -660,6 +660,8 @@ int cluster_parse_key_param(const struct jnode *params, const char *name,
 
 /* ---- the control socket -------------------------------------------------------------- */
 
+#define CLUSTER_TAG_KEY "tag" /* in STORE_CLUSTER: the text of cluster.tag */
+
 extern const struct control_method cluster_join_methods[], cluster_node_methods[],
 	cluster_key_methods[], cluster_token_methods[], cluster_path_methods[];
 

@@ -24,6 +24,7 @@ kubernetes_setup() {
 	nsenter --target "${HOST_PIDS[a]}" --net -- setpriv --pdeathsig KILL python3 "$PY_DIR/kube_api.py" 10.99.0.1 6443 >/dev/null 2>&1 3>&- &
 	API_PID=$!
 	wait_for api_answers
+	api POST namespaces '{"metadata":{"name":"kube-system","uid":"first"}}' >/dev/null
 	api POST namespaces/kube-system/configmaps '{"metadata":{"name":"kubeadm-config"},
 		"data":{"ClusterConfiguration":"networking:\n  podSubnet: 10.244.0.0/16,fd00:10:244::/56\n"}}' >/dev/null
 }

@@ -333,6 +333,29 @@ traced() {
 	! grep -h 'leaves' "$BATS_TEST_TMPDIR"/{a,b}-agent.log || false
 }
 
+@test "the nodes follow a new cluster, and give no pod an address of the former one" {
+	local name
+	api_node a; api_node b
+	agent_start a b
+	agents_ready a b
+	container_new b old
+	pod ADD b old >/dev/null
+	for name in a b; do agent_stop "$name"; done
+	api DELETE namespaces/heddle/secrets/heddle-cluster >/dev/null
+	api PUT namespaces/kube-system '{"metadata": {"name": "kube-system", "uid": "second"}}' >/dev/null
+	POD_CIDR=10.50.0.0/16 agent_start a b
+	wait_for condition_is b 'False: this node must join again*delete its pods*'
+	container_new b new
+	api POST pods '{"metadata": {"name": "new", "namespace": "shop"}, "spec": {"nodeName": "b"}}' >/dev/null
+	fails_with 'a former Kubernetes cluster' pod ADD b new .
+	pod DEL b old
+	agents_ready a b
+	wait_for knows a "a b"
+	pod ADD b new . >/dev/null
+	[[ $(container_address b new 4) == 10.50.* ]]
+	wait_for host_reaches a "$(container_address b new 4)"
+}
+
 @test "a Secret without a key prevents cluster creation until it is deleted" {
 	api_node a
 	api POST namespaces/heddle/secrets '{"metadata": {"name": "heddle-cluster"}, "data": {"founder": "YQ=="}}' >/dev/null

@@ -31,11 +31,12 @@ static json_t *parse_doc(const char *text)
 	return json_loads(copy, 0, NULL);
 }
 
-#define NODES "{'n1':'10.0.0.1','n2':'10.0.0.2','n3':'10.0.0.3'}"
-#define UP    "{'phase':'up','id':'id2','cluster':'K','admitter':true}"
+#define NODES  "{'n1':'10.0.0.1','n2':'10.0.0.2','n3':'10.0.0.3'}"
+#define UP     "{'phase':'up','id':'id2','cluster':'K','admitter':true}"
+#define TAGGED "{'phase':'up','id':'id2','cluster':'K','admitter':true,'tag':'old'}"
 
 struct situation {
-	const char *cluster, *members, *nodes, *secret, *deleted, *name, *reason;
+	const char *cluster, *members, *nodes, *secret, *deleted, *name, *reason, *uid;
 	enum plan_step step;
 	bool stalled, others_ready, bad_key, has_network;
 };
@@ -53,6 +54,7 @@ static void check(const struct situation *s, const char *me)
 					  .secret = secret,
 					  .deleted_secret = deleted,
 					  .secret_public_key_hex = s->bad_key ? "" : "K",
+					  .kube_system_uid = s->uid ?: "",
 					  .other_node_is_ready = s->others_ready,
 					  .secret_wait_expired = s->stalled,
 					  .has_pod_network = s->has_network };
@@ -123,6 +125,14 @@ static void next_step_of_a_member(void **state)
 	static const char entered[] = "{'founder':'n1','member.n1':'id1','member.n2':'id2'}";
 	static const struct situation table[] = {
 		{ UP, both, NODES, NULL, .step = PLAN_RESTORE },
+		/* Only another UID of kube-system, without the Secret, means a new cluster. */
+		{ TAGGED, both, NODES, NULL, .uid = "new", .step = PLAN_LEAVE },
+		{ TAGGED, both, NODES, NULL, .uid = "old", .step = PLAN_RESTORE },
+		{ TAGGED, both, NODES, NULL, .step = PLAN_RESTORE },
+		{ UP, both, NODES, NULL, .uid = "new", .step = PLAN_RESTORE },
+		{ UP, both, NODES, entered, .uid = "new", .step = PLAN_TAG },
+		{ TAGGED, both, NODES, entered, .uid = "new", .step = PLAN_TAG },
+		{ TAGGED, both, NODES, entered, .has_network = true, .step = PLAN_SERVE },
 		{ UP, both, NODES, "{'founder':'n1','member.n1':'id1'}", .step = PLAN_WRITE_ENTRY },
 		{ UP, alone, NODES, "{'founder':'n2'}", .step = PLAN_WRITE_ENTRY },
 		/* The node has just joined, and netd has not learned of n1 yet. */

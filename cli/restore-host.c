@@ -22,6 +22,7 @@
 #include "lib/kernel/forwarding.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
+#include "lib/kernel/neighbour.h"
 #include "lib/kernel/nl.h"
 
 static const uint8_t families[] = { AF_INET, AF_INET6 };
@@ -187,6 +188,7 @@ static int restore_host_settings(const struct store *s, struct err *e)
 
 		r = err_keep_first(r, e, off < 0 ? off : 0, &step_error);
 	}
+	r = err_keep_first(r, e, neighbour_restore_table_limits(&step_error), &step_error);
 	r = err_keep_first(r, e, remove_mark_accept_rules(&step_error), &step_error);
 
 	return err_keep_first(r, e, check_route_localnet_off(&step_error), &step_error);

@@ -58,7 +58,7 @@ The check *quadlet* sees an edit after *systemctl daemon-reload*. It skips a val
 
 # KERNEL LIMITS
 
-heddle does not change the following sysctls. Raise them in *sysctl.d*(5).
+Raise the following sysctls in *sysctl.d*(5). heddle changes only the first: in a cluster, netd raises it to 16,384.
 
 _net.ipv4.neigh.default.gc_thresh3_, and the same for _ipv6_
 	All network namespaces share one neighbour table for each family, with 1,024 entries by default. A busy container needs at least two

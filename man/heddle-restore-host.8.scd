@@ -146,6 +146,18 @@ A sysctl is restored only if it still has heddle's value and its previous value 
 *net.netfilter.nf_conntrack_tcp_ignore_invalid_rst* = 1
 	heddle sets this sysctl only if fastpath is force, and br_netfilter or the flowtable is in use. conntrack would otherwise mark a connection's RST invalid after 2 GiB. It then passes an RST with any sequence number on all of the host's connections, and leaves that check to the endpoints.
 
+*net.ipv4.neigh.default.gc_thresh2* = 8192
+	netd raises a lower value. Above this many neighbour entries, the kernel deletes idle ones after 5 seconds.
+
+*net.ipv4.neigh.default.gc_thresh3* = 16384
+	netd raises a lower value. A container holds a neighbour entry for each peer on its overlay, and all containers share this limit.
+
+*net.ipv6.neigh.default.gc_thresh2* = 8192
+	The same as for IPv4.
+
+*net.ipv6.neigh.default.gc_thresh3* = 16384
+	The same as for IPv4.
+
 *iptables, FORWARD and INPUT: -m mark --mark 0x2000000/0x2000000 -j ACCEPT*
 	heddle adds this rule to a chain that drops by default, and to FORWARD if a later dockerd would make it drop. heddle never changes the policy of a chain.
 

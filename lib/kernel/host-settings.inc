@@ -40,6 +40,12 @@ SETTING(TCP_BE_LIBERAL, "net/netfilter/nf_conntrack_tcp_be_liberal", WITH_PACKAG
 	"heddle sets this sysctl only if fastpath is force and br_netfilter is enabled. conntrack then sees only a few packets of each connection, and would otherwise mark them invalid.")
 SETTING(TCP_IGNORE_INVALID_RST, "net/netfilter/nf_conntrack_tcp_ignore_invalid_rst", WITH_PACKAGE, "1",
 	"heddle sets this sysctl only if fastpath is force, and br_netfilter or the flowtable is in use. conntrack would otherwise mark a connection's RST invalid after 2 GiB. It then passes an RST with any sequence number on all of the host's connections, and leaves that check to the endpoints.")
+SETTING(NEIGHBOURS_SOFT, "net/ipv4/neigh/default/gc_thresh2", WITH_PACKAGE, "8192",
+	"netd raises a lower value. Above this many neighbour entries, the kernel deletes idle ones after 5 seconds.")
+SETTING(NEIGHBOURS_HARD, "net/ipv4/neigh/default/gc_thresh3", WITH_PACKAGE, "16384",
+	"netd raises a lower value. A container holds a neighbour entry for each peer on its overlay, and all containers share this limit.")
+SETTING(NEIGHBOURS_SOFT6, "net/ipv6/neigh/default/gc_thresh2", WITH_PACKAGE, "8192", "The same as for IPv4.")
+SETTING(NEIGHBOURS_HARD6, "net/ipv6/neigh/default/gc_thresh3", WITH_PACKAGE, "16384", "The same as for IPv4.")
 
 RULE("ip address: 169.254.53.53 and fd53:6865:6464:6c65::53 on lo", WITH_USE,
      "heddle-names answers containers' DNS queries at these addresses.")

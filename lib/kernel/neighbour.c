@@ -4,8 +4,12 @@
 
 #include <linux/rtnetlink.h>
 
+#include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/sysctl.h"
 
 static void put_request(struct nl *nl, uint16_t type, int index, const struct ip_addr *ip)
 {
@@ -81,4 +85,56 @@ void neighbour_drop_queued_packets(struct nl *nl, int index, const struct ip_add
 	put_request(nl, RTM_NEWNEIGH, index, ip);
 	put_request(nl, RTM_DELNEIGH, index, ip);
 	(void)nl_commit(nl, NULL);
+}
+
+static const struct table_limit {
+	enum host_setting setting;
+	uint16_t attribute;
+	const char *table, *sysctl, *value;
+} table_limits[] = {
+	{ SETTING_NEIGHBOURS_HARD, NDTA_THRESH3, "arp_cache", "ipv4/neigh/default/gc_thresh3",
+	  "16384" },
+	{ SETTING_NEIGHBOURS_SOFT, NDTA_THRESH2, "arp_cache", "ipv4/neigh/default/gc_thresh2",
+	  "8192" },
+	{ SETTING_NEIGHBOURS_HARD6, NDTA_THRESH3, "ndisc_cache", "ipv6/neigh/default/gc_thresh3",
+	  "16384" },
+	{ SETTING_NEIGHBOURS_SOFT6, NDTA_THRESH2, "ndisc_cache", "ipv6/neigh/default/gc_thresh2",
+	  "8192" },
+};
+
+/* By netlink, because /proc/sys is read-only in a pod. */
+int neighbour_raise_table_limits(struct err *e)
+{
+	AUTO(nl_closep) struct nl *nl = nullptr;
+	const int r = nl_open(NETLINK_ROUTE, &nl, e);
+
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < ARRAY_SIZE(table_limits); i++) {
+		const struct table_limit *l = &table_limits[i];
+		const int64_t wanted = decimal_parse(l->value, 0, INT32_MAX);
+		struct nlmsghdr *req;
+		char now[32];
+
+		if (sysctl_get(now, sizeof(now), "net/%s", l->sysctl) < 0 ||
+		    decimal_parse(now, 0, INT32_MAX) >= wanted)
+			continue;
+		host_setting_record(l->setting, nullptr, l->value);
+		req = nl_put(nl, RTM_SETNEIGHTBL, 0, "raise net/%s to %s", l->sysctl, l->value);
+		(void)mnl_nlmsg_put_extra_header(req, sizeof(struct ndtmsg));
+		mnl_attr_put_strz(req, NDTA_NAME, l->table);
+		mnl_attr_put_u32(req, l->attribute, (uint32_t)wanted);
+	}
+
+	return nl_commit(nl, e);
+}
+
+int neighbour_restore_table_limits(struct err *e)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(table_limits); i++)
+		r = host_setting_restore(table_limits[i].setting, e);
+
+	return r;
 }

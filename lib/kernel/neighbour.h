@@ -35,4 +35,13 @@ bool neighbour_is_unresolved(struct nl *nl, int index, const struct ip_addr *ip)
 /* Drop the packets that wait for @ip on the interface @index, without an error to their senders.  Best effort. */
 void neighbour_drop_queued_packets(struct nl *nl, int index, const struct ip_addr *ip);
 
+/*
+ * Raise the limits of both tables to the values in host-settings.inc, where they are lower.  All network
+ * namespaces share them, and outside the initial one this does nothing.  Return: 0 or the kernel's error.
+ */
+int neighbour_raise_table_limits(struct err *e);
+
+/* Undo that.  Return: as host_setting_restore(). */
+int neighbour_restore_table_limits(struct err *e);
+
 #endif

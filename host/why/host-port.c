@@ -168,6 +168,16 @@ static bool has_default_address(const struct why *w, const struct inventory_cont
 	       dockerd_process_config_has_word("host_binding_ipv4");
 }
 
+/* Return: the address with which a -p of @c serves other machines.  Podman takes 0.0.0.0 for none. */
+static const char *get_public_address(const struct why *w, const struct inventory_container *c)
+{
+	if (!has_default_address(w, c))
+		return "";
+	if (strcmp(c->engine, "podman") == 0 || w->target_ip.family != AF_INET)
+		return cause_arg_ip(&w->target_ip);
+	return "0.0.0.0";
+}
+
 /*
  * @c runs and requests the port, but no rule translates it.  @has_host_socket: a socket of the host
  * has it
@@ -182,12 +192,12 @@ static bool explain_port_without_dnat(struct why *w, const struct inventory_cont
 
 	if (!matches_queried_port(w, port))
 		return !has_host_socket &&
-		       publish_blame_other_mapping(w, c->name, port, has_default_address(w, c));
+		       publish_blame_other_mapping(w, c->name, port, get_public_address(w, c));
 	/* Podman does not know the network's default address, and reserves the port on all. */
 	if (requested->is_published_now && strcmp(c->engine, "podman") == 0 &&
 	    find_published_port_mapping(w, &bound, &ep) && !ep && bound.proto == w->proto &&
 	    next_container_attachment(w, c->name, &(size_t){ 0 }) && has_default_address(w, c))
-		return publish_blame_other_mapping(w, c->name, &bound, true);
+		return publish_blame_other_mapping(w, c->name, &bound, get_public_address(w, c));
 	if (strcmp(c->network_mode, "host") == 0)
 		return !has_host_socket && port->container_port != w->target_port &&
 		       why_blame(w, CAUSE_PORT_HOST_MODE, c->name,

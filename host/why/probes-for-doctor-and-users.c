@@ -196,7 +196,7 @@ static bool diagnose_other_mapping(struct why *w, const struct inventory_endpoin
 				   const struct port_mapping *port)
 {
 	return (port->proto != w->proto || !is_published_on(port, &w->target_ip)) &&
-	       publish_blame_other_mapping(w, ep->display_name, port, false);
+	       publish_blame_other_mapping(w, ep->display_name, port, "");
 }
 
 /* On a loopback address, Podman's proxy accepts the probe even if nothing listens in the container. */

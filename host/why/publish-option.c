@@ -66,11 +66,10 @@ bool publish_blame(struct why *w, enum cause cause, const char *container, const
 }
 
 bool publish_blame_other_mapping(struct why *w, const char *container,
-				 const struct port_mapping *mapping, bool has_default_address)
+				 const struct port_mapping *mapping, const char *public_address)
 {
 	const char *port = cause_arg_int(mapping->container_port);
 	const char *address = cause_arg_ip(&mapping->host_ip);
-	const char *all = has_default_address && w->target_ip.family == AF_INET ? "0.0.0.0" : "";
 
 	if (mapping->proto != w->proto)
 		return publish_blame(w, CAUSE_PORT_OTHER_PROTO, container,
@@ -78,7 +77,8 @@ bool publish_blame_other_mapping(struct why *w, const char *container,
 				     publish_format_address(&mapping->host_ip), port);
 	/* Only another machine needs more than the port has now. */
 	if (w->is_client_outside)
-		return publish_blame(w, CAUSE_PORT_OTHER_ADDRESS, container, address, all, port);
+		return publish_blame(w, CAUSE_PORT_OTHER_ADDRESS, container, address,
+				     public_address, port);
 	if (w->client.is_container && ip_is_loopback(&mapping->host_ip))
 		return why_blame(w, CAUSE_PORT_AT_LOOPBACK, container, address, port);
 

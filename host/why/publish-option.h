@@ -33,9 +33,9 @@ bool publish_blame(struct why *w, enum cause cause, const char *container, const
 
 /*
  * The container's @mapping has the queried port's number, at another address or protocol.
- * @has_default_address: a -p needs 0.0.0.0 to publish on all.  Return: true.
+ * @public_address: what a -p needs for other machines; usually "".  Return: true.
  */
 bool publish_blame_other_mapping(struct why *w, const char *container,
-				 const struct port_mapping *mapping, bool has_default_address);
+				 const struct port_mapping *mapping, const char *public_address);
 
 #endif

@@ -284,17 +284,19 @@ static int apply_saved_settings(const struct host_conf *host_conf, const struct 
 
 	conn_recheck->is_recheck_forced = names_restriction(job);
 	conn_recheck->changes_icc_except = names_option(job, DRIVER_OPTION_ICC_EXCEPT);
-	r = network_reconcile_update(host_conf, job->new_net.name, conn_recheck, report, e);
-	if (r < 0)
-		return r;
 	r = store_load_skip_bridge_subnet(host_conf, &s, e);
 	if (r < 0)
 		return r;
 	r = store_find_network(&s, job->new_net.name, &net, e);
 	if (r < 0)
 		return r;
-	if (is_draft_conf_dir(host_conf))
-		return 0;
+	/* Before the repair, whose filter against a flush has the bridge's addresses. */
+	if (has_change(job, CHANGE_SUBNET) && !is_draft_conf_dir(host_conf) &&
+	    network_ensure_bridge(net, false, &why) < 0)
+		notice_warn_error(&why);
+	r = network_reconcile_update(host_conf, net->name, conn_recheck, report, e);
+	if (r < 0 || is_draft_conf_dir(host_conf))
+		return r < 0 ? r : 0;
 	/* Without containers, no plugin has run that would tell the log, or remove the last list. */
 	if (!has_list_of_any_kind(net))
 		allow_logger_set_mode(net->name, ALLOW_LOG_NO_LIST);
@@ -305,8 +307,6 @@ static int apply_saved_settings(const struct host_conf *host_conf, const struct 
 	if (net->bridge_or_parent && (job->request.whole || has_change(job, CHANGE_OPTION)) &&
 	    !has_list_of_any_kind(net) &&
 	    allow_bridge_remove(net->name, net->bridge_or_parent, &why) < 0)
-		notice_warn_error(&why);
-	if (has_change(job, CHANGE_SUBNET) && network_ensure_bridge(net, false, &why) < 0)
 		notice_warn_error(&why);
 	if (podman_mirror_sync_networks(host_conf, &why) < 0)
 		notice_warn_failure(&why, "cannot update Podman's networks");

@@ -231,7 +231,7 @@ stored() { on_host a sh -c 'stat -c "%i %z" "$0" && cat "$0"' "$(heddle a networ
 
 # converge_seed DRIVER SEED: a line A, and then a line B with --update, of which every fourth has other fixed flags
 converge_seed() {
-	local first final change a flag staying=() before dry real updated probe=:
+	local first final change a flag staying=() before dry result real updated probe=:
 	echo "seed $2"
 	RANDOM=$2
 	choose_flags "$1"
@@ -243,7 +243,13 @@ converge_seed() {
 	dry=$(heddle a network create --update --json --dry-run "${final[@]}" web | jq -c .changes)
 	[[ $(stored) == "$before" ]]
 	echo "to ${final[*]}"
-	real=$(heddle a network create --update --json "${final[@]}" web | jq -c .changes)
+	result=$(heddle a network create --update --json "${final[@]}" web) || [[ -z $dry ]]
+	real=$(jq -c .changes <<<"$result")
+	# Only a restart gives a container of a formerly internal network its default route, and the update says so.
+	if [[ ${a[*]} == *--internal=true* && $result == *'"restart": ['$'\n'* ]]; then
+		detach_two
+		attach_two
+	fi
 	[[ $real == "$dry" ]] || fail "the dry run has $dry, and the real one $real"
 	if [[ $real ]]; then
 		before=$(stored)
@@ -283,7 +289,7 @@ converge_setup() {
 
 @test "create --update makes a network equal to a new one, or changes nothing" {
 	converge_setup
-	converge bridge {1..8}
+	converge bridge {1..6} 115 119
 	converge overlay {1..4}
 	add_lan
 	converge macvlan {1..4}

@@ -152,6 +152,9 @@ Docker 27 and earlier
 Docker 26 and earlier
 	Unlike on Docker's own bridge, IPv6 clients keep their source address, and containers have IPv6 egress.
 
+Docker 20.10
+	Its resolver forwards an internal network's queries to a name server on the host's loopback address. Add *--allow-egress none*.
+
 # UNITS
 
 *heddle-docker.socket*

@@ -242,7 +242,10 @@ static void store_normalized_options(json_t *doc, json_t *given_options, const s
 	}
 }
 
-/* The rules are in the user's network namespace, from where the real host is just another machine. */
+/*
+ * The rules are in the user's network namespace, from where the real host is just another machine.  An automatic
+ * except= would override the user's own entry for the host.
+ */
 static void warn_about_rootless_list(const struct network *net)
 {
 	AUTO(allow_list_clear) struct allow_list egress = { 0 };

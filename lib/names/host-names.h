@@ -3,7 +3,8 @@
  * host-names - the names by which the host resolves its containers: NAME.NETWORK.heddle.internal
  *
  * `heddle-names --host` serves them at an address on an interface of its own, because
- * systemd-resolved routes a domain to the servers of one link.  No I/O.
+ * systemd-resolved routes a domain to the servers of one link.  Docker's resolver and a DNS server on
+ * the host ask as the host, so their clients cannot be refused.  No I/O.
  */
 #ifndef NAMES_HOST_NAMES_H
 #define NAMES_HOST_NAMES_H

@@ -11,6 +11,7 @@
  * The relay and the proxy bypass the network's rules.  So the port is closed to all but the host and listed clients, if the
  * network has an ingress list, or has become internal since the container was attached.  That holds before
  * the proxy listens, and ends when another user listens on the port, or the container's interface is gone.
+ * Closing a shared port would let one user block another's.
  * While the service is stopped, the process users-keeper maintains these closures, until no container has ports.
  * Both processes undo another program's changes of their tables, such as a flush or a saved ruleset.
  * host/attachments/published-ports.h says where the requested ports are recorded.

@@ -11,6 +11,7 @@
  * It comes after all conditional rules, and right before the first one that
  * drops all other packets.  So packets that another tool drops on
  * purpose stay dropped: Docker's internal networks, DOCKER-USER, a policy controller.
+ * Clients of published ports pass ufw's input rules, because stacks from Docker and Podman rely on that.
  *
  * The same applies to INPUT if it drops by default: containers' DNS queries and pings of their
  * gateway are marked by a chain that is created only then (ruleset_input).  heddle-ports does the

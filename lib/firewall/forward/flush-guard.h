@@ -40,7 +40,7 @@ struct owned_elements;
  * @seen: the bridge as this ADD found it, which saves reading it and its filter; or NULL
  *
  * A bridge gets no filter if heddle did not create it, if another filter would run first, or if the kernel
- * refuses.
+ * refuses.  It would cut off a foreign bridge's other machines, and does not cover a gateway in a VLAN.
  *
  * Return: 0 or a negative errno.
  */

@@ -3,10 +3,11 @@
 #
 # A new overlay is encrypted if a member has a public address.
 #
-# covers: netd/networks/{default,port}-encryption.c cli/cluster-membership.c
+# covers: netd/networks/{default,port}-encryption.c cli/cluster-membership.c drivers/docker/network.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
+load ../../lib/docker
 
 setup() {
 	hosts_setup
@@ -65,6 +66,22 @@ join_b() {
 	on_underlay nft delete table bridge provider
 	heddle b network create --driver overlay shop
 	wait_for is_encrypted shop
+}
+
+@test "Docker's driver passes encrypted=false on" {
+	# docker_creates NAME OPTIONS
+	docker_creates() {
+		driver_call a NetworkDriver.CreateNetwork "$(jq -nc --arg name "$1" --argjson options "$2" '{NetworkID: $name,
+			IPv4Data: [{Pool: "10.70.\($options | length).0/24"}],
+			Options: {"com.docker.network.generic": ({scope: "swarm", network: $name} + $options)}}')" | jq_true '. == {}'
+	}
+	netd_start b
+	join_b
+	driver_start a
+	docker_creates shop '{}'
+	is_encrypted shop
+	docker_creates plain '{"encrypted": "false"}'
+	not is_encrypted plain
 }
 
 @test "a member without WireGuard refuses the network, and a dead one is not asked" {

@@ -57,8 +57,14 @@ static int choose_free_published_port(const struct services *svcs, const char *n
 	return err_advise(e, r, ": ", "specify a published port");
 }
 
-int service_assign_ports(const struct services *svcs, const struct service *service,
-			 const char *name, struct service_settings *s, struct err *e)
+static bool shares_name_and_network(const struct service *a, const struct service *b)
+{
+	return strcmp(a->name, b->name) == 0 && network_id_equal(&a->def.network, &b->def.network);
+}
+
+static int assign_ports(const struct services *svcs, const struct service *service,
+			const char *name, bool ignores_duplicates, struct service_settings *s,
+			struct err *e)
 {
 	char id[DEFINITION_ID_TEXT];
 	int r = 0;
@@ -69,7 +75,8 @@ int service_assign_ports(const struct services *svcs, const struct service *serv
 			p->published_port
 				? service_find_by_published_port(svcs, p->proto, p->published_port)
 				: NULL;
-		const bool taken = owner && owner != service;
+		const bool taken = owner && owner != service &&
+				   !(ignores_duplicates && shares_name_and_network(owner, service));
 
 		if (taken && !p->is_auto_assigned)
 			return err_cni(e, CNI_E_CONFIG,
@@ -81,6 +88,18 @@ int service_assign_ports(const struct services *svcs, const struct service *serv
 	}
 
 	return r;
+}
+
+int service_assign_ports(const struct services *svcs, const struct service *service,
+			 const char *name, struct service_settings *s, struct err *e)
+{
+	return assign_ports(svcs, service, name, false, s, e);
+}
+
+int service_assign_ports_despite_duplicates(const struct service *service,
+					    struct service_settings *s, struct err *e)
+{
+	return assign_ports(service->svcs, service, service->name, true, s, e);
 }
 
 /* ---- changes -------------------------------------------------------------------- */

@@ -173,6 +173,10 @@ void service_claim_ports(struct service *s, size_t n);
 int service_assign_ports(const struct services *svcs, const struct service *service,
 			 const char *name, struct service_settings *s, struct err *e);
 
+/* The same, as if the services with the name and network of @service had no ports. */
+int service_assign_ports_despite_duplicates(const struct service *service,
+					    struct service_settings *s, struct err *e);
+
 /* Change a service's settings, and gossip the change.  Return: 0 or a negative errno. */
 int service_update_settings(struct service *s, const struct service_settings *settings,
 			    struct err *e);

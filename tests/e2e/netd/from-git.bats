@@ -180,3 +180,23 @@ owners_are() { netd_ask "$1" service.list | jq_true "[.services[] | select(.owns
 	heddle a token create
 	wait_for heddle a node inspect c
 }
+
+@test "a line may take a duplicate's port, and one that is refused leaves the duplicate alone" {
+	local host line=(service create --update --network web -p 8080:80 -p 8081:80)
+	services_start a b
+	heddle a service create --network web -p 9090:80 own-a
+	heddle b service create --network web own-b
+	cut a
+	heddle a service create --network web -p 8080:80 shop
+	heddle b service create --network web -p 8081:80 shop
+	joined
+	for host in a b; do wait_for 60 listed_are $host service 'own-a own-b shop shop'; done
+	run heddle a "${line[@]}" --dry-run --exit-code shop
+	[[ $status == 2 && $output == *'would change duplicate'* ]] || fail "$output"
+	fails_with "port '9090' is already in use" heddle a "${line[@]}" -p 9090:80 shop
+	listed_are a service 'own-a own-b shop shop'
+	heddle a "${line[@]}" shop
+	listed_are a service 'own-a own-b shop'
+	has_port a 8080
+	has_port a 8081
+}

@@ -87,7 +87,7 @@ owners_are() { netd_ask "$1" service.list | jq_true "[.services[] | select(.owns
 	engine_start a b
 	for host in a b; do heddle $host service create --network web "own-$host"; done
 	cut a
-	for host in a b; do deploy $host --network web -p 8080:80 --replicas 0; done
+	for host in a b; do deploy $host --network web -p 8080:80 --health-tcp 80 --replicas 0; done
 	joined
 	for host in a b; do wait_for owners_are $host 2; done
 	# The step of NEWS.md
@@ -95,6 +95,7 @@ owners_are() { netd_ask "$1" service.list | jq_true "[.services[] | select(.owns
 	heddle a service create --update --network web -p 8081:80 shop
 	wait_for not has_port b 8080
 	wait_for has_port b 8081
+	netd_ask a service.list | jq_true '[.services[] | select(.health.type == "tcp") | .ports | length] == [0]'
 	listed_are a service 'own-a own-b shop shop'
 	deploy a --network web
 	deploy b --network web

@@ -16,6 +16,7 @@
 #include "cli/network-log.h"
 #include "cli/network-option-flags.h"
 #include "cli/print/changes.h"
+#include "cli/services/replica-command.h"
 #include "host/attachments/reconcile.h"
 #include "host/networks/bridge.h"
 #include "host/networks/create.h"
@@ -545,6 +546,7 @@ int network_update_to_request(const struct host_conf *host_conf, const struct co
 {
 	const struct network *net = store_network_by_name(s, request->net.name);
 	const enum creator creator = ownership_get_network_creator(net);
+	const char *service = network_pairs_get(&net->labels, REPLICA_LABEL);
 	AUTO(update_job_clear)
 	struct update_job job = {
 		.request = { .whole = &request->net,
@@ -567,6 +569,9 @@ int network_update_to_request(const struct host_conf *host_conf, const struct co
 		r = network_complete_for_update(request, s, e);
 	if (r < 0)
 		return r;
+	/* Without its mark, a service's own overlay would be refused to that service. */
+	if (service && !network_pairs_get(&request->net.labels, REPLICA_LABEL))
+		network_pairs_add(&request->net.labels, REPLICA_LABEL, service);
 
 	return run_update(host_conf, line, s, net, &job, true, e);
 }

@@ -37,7 +37,7 @@ Options marked with + may be repeated. Boolean options accept a value, as in *--
 *--update*
 	If a network has exactly this name, make it equal to this command line, as *heddle-network-update*(8) does, and print the changes in place
 	of the ID. Each says if it can open traffic; with *--json*, in _opens_. What the line omits returns to its default, also where the file was
-	edited by hand. An omitted subnet, range, gateway, IPv6, VNI, bridge name or *encrypted* stays.
+	edited by hand. An omitted subnet, range, gateway, IPv6, VNI, bridge name or *encrypted* stays, as does the label *heddle.service*.
 
 	A line that needs a new network is refused, and changes nothing. So is a network that Docker or Podman has created.
 

@@ -122,6 +122,7 @@ owners_are() { netd_ask "$1" service.list | jq_true "[.services[] | select(.owns
 	run heddle a service rm shop
 	[[ $status == 0 && $output == *'network shop_default is kept'* ]] || fail "$output"
 	heddle a detach task
+	heddle a network create --update --driver overlay --allow-egress 192.0.2.1 shop_default
 	heddle a service create shop
 	heddle a service rm shop
 	listed_are a network ''

@@ -39,7 +39,8 @@ Options marked with + may be repeated. Boolean options accept a value, as in *--
 	of the ID. Each says if it can open traffic; with *--json*, in _opens_. What the line omits returns to its default, also where the file was
 	edited by hand. An omitted subnet, range, gateway, IPv6, VNI, bridge name or *encrypted* stays, as does the label *heddle.service*.
 
-	A line that needs a new network is refused, and changes nothing. So is a network that Docker or Podman has created.
+	A line that needs a new network is refused, and changes nothing. So is a network that Docker or Podman has created, except a
+	cluster network from Docker's *-o scope=swarm*, which belongs to the cluster.
 
 *-n*, *--dry-run*, *--exit-code*
 	As in *heddle-network-update*(8). For a new cluster network, a dry run does not check whether the cluster has the VNI and subnet free.

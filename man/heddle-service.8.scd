@@ -240,7 +240,8 @@ The setting *command* says only that the saved command changes.
 
 *-n*, *--dry-run*
 	Print the changes on stdout, and change nothing. An image that would be pulled is only named, in _wouldPull_ with *--json*, so
-	the tasks that it would replace are not counted. Not with *--all-hosts*.
+	the tasks that it would replace are not counted. Not with *--all-hosts*. While a new service's own overlay is missing, its ports and other
+	settings are not checked.
 
 *--exit-code*
 	With *--dry-run*, exit with 2 if something would change.

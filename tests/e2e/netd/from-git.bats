@@ -137,6 +137,9 @@ owners_are() { netd_ask "$1" service.list | jq_true "[.services[] | select(.owns
 @test "two hosts create and change cluster networks at once" {
 	local scope mtu first host
 	cluster_start a b
+	# netd removes only the duplicates of overlays.
+	heddle a network create --update --scope global global
+	wait_for heddle b network inspect global
 	for scope in global swarm; do
 		for mtu in '--opt=mtu=1300' '--label=mtu=default'; do
 			heddle a network create --update --scope $scope "$mtu" $scope &

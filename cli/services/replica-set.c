@@ -175,7 +175,30 @@ static int write_file(const struct replica_set *set, struct err *e)
 	return 0;
 }
 
-/* Return: whether the command has env files.  One that is no readable regular file, such as a pipe, counts as empty. */
+/* Return: the path of an env file that the command names, for free(). */
+static char *locate_env_file(const struct replica_set *set, const char *file)
+{
+	const char *dir = set->service.working_dir;
+	const bool is_in_dir = *file != '/' && dir && access(dir, X_OK) == 0;
+
+	return is_in_dir ? xasprintf("%s/%s", dir, file) : xstrdup(file);
+}
+
+/* One that is no readable regular file, such as a pipe, counts as empty. */
+static void hash_env_file(struct replica_set *set, const char *file, SHA2_CTX *all)
+{
+	AUTO_FREE char *path = locate_env_file(set, file);
+	char one[SHA256_DIGEST_STRING_LENGTH] = "";
+	struct stat st = { 0 };
+
+	if (stat(path, &st) < 0 && errno == ENOENT && !set->missing_env_file)
+		set->missing_env_file = xstrdup(path);
+	if (S_ISREG(st.st_mode))
+		(void)SHA256File(path, one);
+	SHA256Update(all, (const uint8_t *)one, sizeof(one));
+}
+
+/* Return: whether the command has env files. */
 static bool hash_env_files(struct replica_set *set, char digest[SHA256_DIGEST_STRING_LENGTH])
 {
 	AUTO_JSON json_t *files = replica_list_env_files(set->service.command);
@@ -183,17 +206,13 @@ static bool hash_env_files(struct replica_set *set, char digest[SHA256_DIGEST_ST
 
 	SHA256Init(&all);
 	for (size_t i = 0; i < json_array_size(files); i++) {
-		const char *file = replica_name_at(files, i), *dir = set->service.working_dir;
-		const bool is_in_dir = *file != '/' && dir && access(dir, X_OK) == 0;
-		AUTO_FREE char *path = is_in_dir ? xasprintf("%s/%s", dir, file) : xstrdup(file);
-		char one[SHA256_DIGEST_STRING_LENGTH] = "";
-		struct stat st = { 0 };
+		AUTO_FREE char *value = xstrdup(replica_name_at(files, i));
+		AUTO_FREE char *path = locate_env_file(set, value);
+		/* Podman 4.3 takes a list with commas, and Docker a name that may have some. */
+		const char *separators = access(path, F_OK) == 0 ? "" : ",";
 
-		if (stat(path, &st) < 0 && errno == ENOENT && !set->missing_env_file)
-			set->missing_env_file = xstrdup(path);
-		if (S_ISREG(st.st_mode))
-			(void)SHA256File(path, one);
-		SHA256Update(&all, (const uint8_t *)one, sizeof(one));
+		for (char *rest = value, *file; (file = strsep(&rest, separators));)
+			hash_env_file(set, file, &all);
 	}
 	SHA256End(&all, digest);
 

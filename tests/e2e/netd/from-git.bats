@@ -81,6 +81,17 @@ owners_are() { netd_ask "$1" service.list | jq_true "[.services[] | select(.owns
 	deploy a --network web --dry-run --exit-code
 }
 
+@test "each of Podman's env files with commas between them counts" {
+	local line=(service create --update --detach --network web) task=(shop -- /run/engine run --env-file "/run/one,/run/two" image)
+	services_start a
+	engine_start a
+	on_host a touch /run/one /run/two
+	heddle a "${line[@]}" "${task[@]}"
+	heddle a "${line[@]}" --dry-run --exit-code "${task[@]}"
+	on_host a sh -c 'echo PASSWORD=second >/run/two'
+	[[ $(heddle a "${line[@]}" --dry-run --json "${task[@]}" | changes) == 'tasks outdated 1 0' ]]
+}
+
 @test "a duplicate with saved commands loses its port at once, and goes when its host has run the line" {
 	local host
 	services_start a b

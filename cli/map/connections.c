@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "host/attachments/result-cache.h"
 #include "host/base/netd-request.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/ip.h"
@@ -370,6 +371,9 @@ json_t *connections_list(const struct host_conf *host_conf, const json_t *rows,
 		struct stat st = { 0 };
 		char inode[24];
 
+		/* That path is the host's namespace, whose age would give the row its predecessor's sockets. */
+		if (strcmp(netns, CACHE_NETNS_PENDING) == 0)
+			continue;
 		if (stat(netns, &st) == 0)
 			(void)json_object_set_new(row, "AgeMs", json_integer(ms_since(st.st_ctim)));
 		if (!is_in_selected_networks(row, networks, n))

@@ -21,6 +21,7 @@
 #include "host/why/probe.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/firewall/nft/nft.h"
@@ -163,6 +164,12 @@ static struct hook find_hook(const struct why *w, const struct suggested_rule *r
 	return hook;
 }
 
+/* Whether an engine gives the name @bridge to the next network when it is free, as Podman does with podman1. */
+static bool is_numbered_bridge(const char *bridge)
+{
+	return engine_bridge_has_name(BRIDGE_OF_ANY, bridge) && !engine_bridge_is_hashed(bridge);
+}
+
 /* Return: the local bridge network of heddle whose subnet is the @match for @ip, or NULL. */
 static const struct network *find_matched_bridge(const struct why *w, const char *match,
 						 const struct ip_addr *ip)
@@ -171,7 +178,8 @@ static const struct network *find_matched_bridge(const struct why *w, const char
 	struct ip_net subnet;
 
 	if (net && net->scope == NETWORK_LOCAL && net->bridge_or_parent &&
-	    !network_get_vlan_id(net) && strchr(match, '/') && !is_simulated_client(w, ip) &&
+	    !is_numbered_bridge(net->bridge_or_parent) && !network_get_vlan_id(net) &&
+	    strchr(match, '/') && !is_simulated_client(w, ip) &&
 	    find_container_subnet(w, ip, &subnet))
 		return net;
 
@@ -180,7 +188,7 @@ static const struct network *find_matched_bridge(const struct why *w, const char
 
 /*
  * Replaces the subnets and gateways of @rule by bridges.  A subnet can pass to another network, as when Compose
- * creates two projects in another order.  A bridge's name cannot.
+ * creates two projects in another order.  A bridge's name cannot, unless it is numbered.
  */
 static void match_bridges(const struct why *w, const char *hook,
 			  const struct trace_headers *request, struct suggested_rule *rule)

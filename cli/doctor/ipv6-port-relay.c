@@ -55,7 +55,7 @@ static uint16_t find_closed_ipv6_port(struct doctor *d, const struct inventory_e
 		struct relay_target target;
 		int r;
 
-		if (ports[i].host_ip.family != AF_INET6)
+		if (ports[i].host_ip.family != AF_INET6 || ip_is_loopback(&ports[i].host_ip))
 			continue;
 		/* The ports of one container are alike, and may be thousands. */
 		r = relay_find_container_target(d->nft, d->route_nl, &client, true, &target);

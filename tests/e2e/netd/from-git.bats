@@ -167,6 +167,8 @@ owners_are() { netd_ask "$1" service.list | jq_true "[.services[] | select(.owns
 	heddle a metrics | grep '^heddle_network_containers{network="swarm"} 0'
 	container_attach a task --network swarm
 	heddle a metrics | grep '^heddle_network_addresses_free{network="swarm",subnet="[0-9./]*"} [1-9]'
+	heddle a network create --allow-egress internet listed
+	heddle a metrics | metrics_are_known 'heddle_(network|container)_'
 }
 
 # bats test_tags=slow

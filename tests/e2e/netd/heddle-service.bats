@@ -275,7 +275,7 @@ unsaid() { [[ $(on_host "$1" sh -c 'cat /run/heddle/names/*/web' | grep -c ' hel
 }
 
 # has_line KEY: how the key of a line of the page begins
-has_line() { [[ $(js "return [...document.querySelectorAll('path[data-key]')].some(p => p.dataset.key.startsWith('$1'))") == true ]]; }
+has_line() { [[ $(js "return [...document.querySelectorAll('path[data-key]')].some(p => p.dataset.key.replace(/ +[|]/g, '|').startsWith('$1'))") == true ]]; }
 
 @test "heddle map shows a service, its client and its tasks" {
 	need_browser
@@ -305,7 +305,7 @@ has_line() { [[ $(js "return [...document.querySelectorAll('path[data-key]')].so
 	wait_for test -s "$url"
 	browser_start on_host b
 	browser_open "$(<"$url")"
-	wait_for has_line "client web eth0 |service hello web  |81"
-	wait_for has_line "service hello web  |one"
-	wait_for has_line "service hello web  |two"
+	wait_for has_line "client web eth0|service hello web|81"
+	wait_for has_line "service hello web|one"
+	wait_for has_line "service hello web|two"
 }

@@ -61,7 +61,7 @@ in_root() {
 		netd 2>/tmp/log &
 		eventually grep -q 'netd .* runs' /tmp/log || { cat /tmp/log; exit 1; }
 		netd init >/dev/null
-		heddle network create --scope swarm --subnet 10.40.0.0/16 blue
+		heddle network create --scope swarm -o encrypted=false --subnet 10.40.0.0/16 blue
 		for name in one two; do add_netns $name; heddle attach --network blue --resolv-conf $name; done
 		eventually inside one ping -c 1 -W 5 two
 		wget -qO- http://127.0.0.1:9100/metrics | grep -q '^# TYPE '

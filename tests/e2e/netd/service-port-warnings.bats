@@ -26,10 +26,11 @@ program() {
 # answered_from HOST ADDRESS PORT WHO
 answered_from() { [[ $(on_host "$1" socat -T 10 - "TCP:$2:$3,connect-timeout=10" </dev/null 2>&1) == "$4" ]]; }
 
-# warns PATTERN ARGUMENT…: heddle service succeeds, and that is all of its standard error
+# warns PATTERN ARGUMENT…: heddle service succeeds, and that is all of its standard error besides the changes
 warns() {
 	local said
 	said=$(heddle a service "${@:2}" 2>&1 >/dev/null)
+	said=$(sed '/^changed /d' <<<"$said")
 	# shellcheck disable=SC2053 # a pattern
 	[[ $said == ${1:+heddle: warning: }$1 && $said != *$'\n'* ]] || { echo "said: $said" >&2; return 1; }
 }

@@ -2,9 +2,9 @@
 /*
  * default-encryption - whether a new overlay is encrypted although it lacks the option
  *
- * It is if netd.conf has encrypt = all, or if a member's address is public.  In the second case nobody
- * has asked for WireGuard, so its ports may be closed, and the network would carry nothing.  A handshake
- * with every live member therefore comes first (port-encryption.c).
+ * The overlay is encrypted if netd.conf has encrypt = all, or if a member's address is public.  In the second
+ * case the administrator may not have opened WireGuard's ports, so netd first tests a handshake with every
+ * live member (port-encryption.c).
  */
 #include <errno.h>
 #include <sys/stat.h>

@@ -81,12 +81,7 @@ its clients (see CONDITIONS), the port stays closed until you run *heddle repair
 	- *protocol*: "tcp" (the default), "udp" or "sctp"; case-insensitive.
 	- *hostIP*: the host address to publish on; by default, all addresses. "0.0.0.0" and "::" mean all addresses of that family.
 	- *range*: the number of consecutive ports to map, on both sides; by default, 1.
-	- *reserved*: true if the engine listens on the host port but cannot serve it; *heddle-docker*(8) sets it. A TCP client that is neither
-	  translated nor relayed is then reset, after the host's input rules, and can fall back to the other address family.
-	- *reservedAllIPv4*, *reservedAllIPv6*: with *reserved*, true if the engine listens on all addresses of that family, whatever *hostIP* is.
-	- *afterServices*: true if the container is a Kubernetes pod, whatever CNI_ARGS has.
-	- *direct*: true if the engine forwards the port to the container's own address, as rootless Podman 6 can. The container's port is then
-	  open at that address too, except to packets from other bridges. heddle's Podman driver sets it.
+	- *reserved*, *reservedAllIPv4*, *reservedAllIPv6*, *afterServices*, *direct*: booleans that only heddle's drivers and *heddle repair* set.
 	- *inputRules*: true in all mappings if the host's input rules are to decide. DNAT then serves only the host itself, and heddle-ports
 	  relays other clients' TCP and UDP, whatever the forward rules say. It needs the built-in portmap with nftables, and has no
 	  effect with conditions or an _ingress_ ACL. heddle's drivers set it for Podman's _firewall_driver = "none"_ and for

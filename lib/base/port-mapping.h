@@ -29,13 +29,19 @@ struct port_mapping {
 	struct ip_addr host_ip;
 	/* "range" minus one: how many ports after the first are mapped too, on both sides */
 	uint16_t n_following_ports;
-	/* "reserved": the engine's proxy listens on it, and serves no client */
+	/*
+	 * "reserved": the engine's proxy listens on it, and serves no client.  A TCP client that is
+	 * neither translated nor relayed is reset after the input rules, so it can try the other family.
+	 */
 	bool reserved_by_engine;
 	/* "reservedAllIPv4", "reservedAllIPv6": that proxy has every address, whatever @host_ip is */
 	bool engine_reserves_wildcard[2];
 	/* "afterServices": the container is a pod, even if CNI_ARGS do not say so */
 	bool is_pod_port;
-	/* "direct": the engine forwards it to the container's own address, without DNAT */
+	/*
+	 * "direct": the engine forwards it to the container's own address, as rootless Podman 6 can.
+	 * The container's port is then open at that address too, except to packets from other bridges.
+	 */
 	bool engine_forwards_without_dnat;
 	/* "inputRules": the engine's firewall is off, so the host's input rules decide who reaches it */
 	bool obeys_input_rules;

@@ -111,6 +111,7 @@ or host.containers.internal overrides that name.
 
 A network is internal if its config contains *"firewall": {"internal": true}*, or a separate *firewall* plugin with that key. If the key is not set at all, the server treats
 the network as internal when the CNI result has no routes. If *dnsname* precedes that plugin, run *heddle repair* twice after you unset the key.
+On a bridge with other machines, a separate *firewall* plugin does not stop the forwarding of queries: put *firewall* into the *bridge* entry.
 
 An egress allow-list affects DNS if its key _egress_ is empty or has keywords, and only if *firewall* is an object in the same plugin's config.
 

@@ -202,7 +202,8 @@ MAC address, the container no longer reaches the host. The containers need disti
 ## Traffic shapers
 
 *--internal* and *icc=false* overwrite a packet's priority field, where *tc* keeps its class. With either setting, classify by address or by a masked firewall mark, and do not
-give the qdiscs of bridge ports the handles *7800:* to *7fff:*.
+give the qdiscs of bridge ports the handles *7800:* to *7fff:*. On a bridge with other machines, a later rule that sets the priority, such as *CLASSIFY*
+in POSTROUTING, lifts both settings for floating addresses.
 
 # OTHER TOOLS' RULES
 

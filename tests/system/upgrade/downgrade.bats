@@ -190,3 +190,17 @@ flushes_after_downgrade() {
 
 @test "the last release reopens a bridge and a plain overlay after a flush" { flushes_after_downgrade; }
 @test "the last release reopens an overlay in a tunnel after a flush" { flushes_after_downgrade --tunnel; }
+
+@test "the last release repairs a Docker container with a port at [::1] once it has restarted" {
+	create_cluster "$NEW_INSTALL"
+	add_docker
+	run_on n1 loopback main -p '[::1]:8086:80' -p 8087:80
+	install_and_restart "$OLD_INSTALL"
+	type_downgrade_commands
+	fails_with '::1 cannot be published' heddle n1 repair
+
+	docker n1 restart loopback
+	heddle n1 repair
+	wait_for on_host n1 curl -sf -m 2 -o /dev/null 'http://[::1]:8086/'
+	wait_for n2_gets 10.99.0.1:8087
+}

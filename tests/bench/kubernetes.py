@@ -346,9 +346,5 @@ def main():
                       own=len(own), spaces=SPACES, policies=SPACES * GUARDED, days=DAYS, each=EACH, share=-(-NODES // 7)))
     for what, value in rows:
         print(f"| {what} | {value} |")
-    print("""
-Cilium's [scalability report](https://docs.cilium.io/en/stable/operations/performance/scalability/report/) used 1,000 nodes with 2 CPUs each
-and 50,000 pods. Cilium's agent took 438 MiB of memory on average, and 0.15 % of the CPUs before any pods were started. A new policy reached
-a pod in less than 600 ms. Cilium's agent also does the work of kube-proxy.""")
 
 main()

@@ -366,10 +366,6 @@ def report(paths, on, off):
         print_table("as a ratio to the earlier release", between, [row for row in remote if row != EARLIER], EARLIER)
     if EARLIER_BESIDE_SERVICE in remote:
         print_table("as a ratio to the earlier release beside a service", between, [BESIDE_SERVICE], EARLIER_BESIDE_SERVICE)
-    if DOCKERS in local and BESIDE_HEDDLE in local:
-        print_table("other programs' traffic, as a ratio to the host without heddle", columns, [BESIDE_HEDDLE], DOCKERS)
-    for peer in (row for row in local if row.startswith("netavark")):
-        print_table(f"as a ratio to {peer}", columns, [row for row in local if row.startswith(DEFAULT)], peer)
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)

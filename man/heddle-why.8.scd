@@ -140,6 +140,8 @@ Rules that match on the sending user (*-m owner*) see the probe as root's.
 A simulated client tests nothing outside this host: neither a router's port forwarding, nor the path MTU, nor whether a switch or an access
 point accepts a macvlan's MAC address.
 
+For a working UDP connection to another host's published port, *why* can wrongly blame a closed VXLAN port.
+
 A client that is simulated on an overlay tests only the way from this host's VXLAN device to the target. Run the query on the client's host first.
 
 The sockets of a sandbox with its own network stack, such as gVisor's or Kata's, are invisible. Only a TCP probe to it gives a result.

@@ -130,16 +130,17 @@ class Rule:
 
 def main():
     chains, rule = {}, None
-    for line in sys.stdin:
-        if m := re.fullmatch(r"((?:inet|ip6?|bridge|netdev) heddle\w* \S+)( \d+)+\n", line):
+    for line in sys.stdin.readlines():  # at once: a slow reader prolongs the dump, which a daemon may then interrupt every time
+        if m := re.fullmatch(r"((?:inet|ip6?|bridge|netdev) heddle\w* \S+) (\d+)(?: \d+)?\n", line):
             rule = Rule(SYNONYMS if UNTAGGED.match(m[1]) else {})
-            chains.setdefault(m[1], []).append(rule)
+            # By handle: if the ruleset changes meanwhile, nft repeats its dump, and prints the rules again.
+            chains.setdefault(m[1], {})[m[2]] = rule
         elif rule and line.startswith("  [ "):
             rule.evaluate(line.strip("[] \n"))
         else:
             rule = None
     for chain, rules in sorted(chains.items()):
-        for number, rule in enumerate(rules, 1):
+        for number, rule in enumerate(rules.values(), 1):
             for line in rule.lines or [f"nothing if {sorted(rule.conditions)}"]:
                 print(f"{chain} {number}: {line}")
     return 0 if chains else 1

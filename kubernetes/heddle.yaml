@@ -140,7 +140,7 @@ spec:
       - operator: Exists
       initContainers:
       - name: install
-        image: heddle:3.0.0
+        image: heddle:3.1.0
         imagePullPolicy: IfNotPresent
         args:
         - install
@@ -164,7 +164,7 @@ spec:
       containers:
       # Packets flow while it is stopped or replaced, except to pods that start meanwhile on other nodes.
       - name: netd
-        image: heddle:3.0.0
+        image: heddle:3.1.0
         imagePullPolicy: IfNotPresent
         command: [netd, --config=/run/heddle/netd.conf]
         # Without a request it gets next to no time on a busy node, and new pods wait for it.
@@ -182,7 +182,7 @@ spec:
         - {name: locks, mountPath: /run/cni}
         - {name: data, mountPath: /var/lib/heddle}
       - name: agent
-        image: heddle:3.0.0
+        image: heddle:3.1.0
         imagePullPolicy: IfNotPresent
         args:
         - --node=$(NODE)

@@ -15,7 +15,7 @@ has_release() { git -C "$TOP_DIR" rev-parse -q --verify "$(release_commit "${1:-
 # old_release [NAME [TARGET…]]: build that release ('' is the latest) once, below build/releases.  Sets OLD_TREE to its sources, and
 # OLD_BUILD to the directory with heddle, netd, plugins/ and netavark/.  The first call takes minutes.
 old_release() {
-	local commit
+	local commit toolchain=()
 	has_release "${1:-}" || { echo "the history lacks the release $(release_commit "${1:-}")" >&2; return 1; }
 	commit=$(git -C "$TOP_DIR" rev-parse --short=12 "$(release_commit "${1:-}")")
 	OLD_TREE=$TOP_DIR/build/releases/$commit OLD_BUILD=$TOP_DIR/build/releases/$commit/build
@@ -24,7 +24,9 @@ old_release() {
 		flock 9
 		[[ -e $OLD_TREE/unpacked ]] || { git -C "$TOP_DIR" archive "$commit" | tar -C "$OLD_TREE" -x && touch "$OLD_TREE/unpacked"; }
 		# Up to 3.0.0, Debian's toolchain built the releases.  A newer one breaks those up to 2.8.0: it clears less of a union.
-		env -u MAKEFLAGS -u CC PATH="/usr/bin:$PATH" make -C "$OLD_TREE" -s -j"$(nproc)" SAN= WERROR= "${@:2}" >/dev/null
+		# Later ones require GCC 16, and find it as this tree does.
+		[[ -e $OLD_TREE/release/fetch-gcc ]] || toolchain=(-u CC PATH="/usr/bin:$PATH")
+		env -u MAKEFLAGS "${toolchain[@]}" make -C "$OLD_TREE" -s -j"$(nproc)" SAN= WERROR= "${@:2}" >/dev/null
 	) 9>"$OLD_TREE.lock" 3>&-
 }
 

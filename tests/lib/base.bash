@@ -95,6 +95,26 @@ fails_with() {
 	[[ $status -ne 0 && $output == *"$1"* ]] || { echo "status $status: $output" >&2; return 1; }
 }
 
+# known_fault DESCRIPTION PATTERN COMMAND…: COMMAND is an assertion that an open fault of heddle breaks.  It must fail, and its last line
+# must match the glob PATTERN.  The test is then reported as waiting, and goes on.  COMMAND runs in a subshell.
+known_fault() {
+	local log result=0
+	log=$(mktemp -p "$BATS_TEST_TMPDIR")
+	# In the background, because a subshell whose status is tested ignores errexit.
+	(
+		trap - ERR DEBUG EXIT
+		set -e
+		"${@:3}"
+	) >"$log" 2>&1 &
+	wait $! || result=$?
+	cat "$log"
+	((result != 0)) || { echo "this fault is gone, so remove known_fault and keep its command: $1"; return 1; }
+	# shellcheck disable=SC2053 # a pattern
+	[[ $(tail -n 1 "$log") == $2 ]] || { echo "this is not the known fault, which ends with: $2"; return 1; }
+	# Outside bats, descriptor 3 is closed.
+	echo "# waiting: $1" 2>/dev/null >&3 || echo "waiting: $1"
+}
+
 # assert_ok: the captured command succeeded
 assert_ok() {
 	((status == 0)) || fail "the command failed"

@@ -61,6 +61,15 @@ run_tests() {
 	[[ $(wc -l <"$DIR/runs") == 2 ]]
 }
 
+@test "a known fault is reported as waiting, and its test fails if it is gone or anything else fails" {
+	local mark="known_fault 'it leaks' 'leak at *'"
+	write_tests marks "$mark fail leak at 1" "$mark true" "$mark fail crash" "$mark eval 'false; fail leak at 1'" "$mark fail leak at 1; false"
+	echo "load $TOP_DIR/tests/lib/base" >>"$DIR/marks.bats"
+	RECHECK_LIMIT=0 run_tests marks
+	[[ $status == 1 && $out == *$'\nwaiting: marks.bats: it leaks\n'*$'\n1 passed, 4 failed, 0 skipped' ]] || fail "only the first should pass"
+	[[ $out == *'test 2'*'this fault is gone'*'test 3'*'not the known fault'*'test 4'*'not the known fault'* ]] || fail "it should say why"
+}
+
 @test "a host's teardown fails if netd has crashed, unless the test has killed it" {
 	write_tests crash 'end_with ABRT' 'end_with ABRT; netd_start a' 'end_with ABRT; host_stop a' 'end_with KILL' 'netd_kill a; host_stop a' 'netd_stop a'
 	printf '%s\n' "load $TOP_DIR/tests/lib/cluster" 'setup() { hosts_setup; host_start a; netd_start a; }' \

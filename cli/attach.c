@@ -19,6 +19,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/ports/dnat.h"
@@ -290,7 +291,7 @@ static json_t *expand_port_mappings(const struct container_request *request)
 static int start_rootless_port_proxy(const struct port_proxy *proxy, const struct target *t,
 				     const json_t *row, struct err *e)
 {
-	AUTO_FREE char *list = xstrdup(json_string_value(json_object_get(row, "IPAddress")));
+	AUTO_FREE char *list = xstrdup(json_text_or(row, "IPAddress", NULL));
 	struct port_proxy_target backend = { 0 };
 	char *rest = list, *word;
 	struct ip_net ip;
@@ -302,7 +303,7 @@ static int start_rootless_port_proxy(const struct port_proxy *proxy, const struc
 			       "publish: without root, specify the container by its PID, not as %s",
 			       t->path);
 	snprintf(backend.ifname, sizeof(backend.ifname), "%s",
-		 json_string_value(json_object_get(row, "Interface")));
+		 json_text_or(row, "Interface", NULL));
 	while ((word = strsep(&rest, ", ")))
 		if (ip_net_parse(word, &ip) == 0)
 			*(ip.addr.family == AF_INET ? &backend.ip4 : &backend.ip6) = ip.addr;
@@ -312,10 +313,7 @@ static int start_rootless_port_proxy(const struct port_proxy *proxy, const struc
 
 static void undo_rootless_attachments(const char *id, const json_t *rows)
 {
-	const json_t *row;
-	size_t i;
-
-	json_array_foreach(rows, i, row)
+	JSON_EACH(row, rows)
 		(void)users_daemon_call("detach",
 					json_pack("{s:s, s:O}", "id", id, "network",
 						  json_object_get(row, "Network")),

@@ -90,15 +90,14 @@ static char *get_outer_ip(const struct host_conf *host_conf, const json_t *self)
 static char *get_join_address(const struct host_conf *host_conf)
 {
 	AUTO_JSON json_t *list = NULL;
-	const json_t *node, *self = NULL;
+	const json_t *self = NULL;
 	AUTO_FREE char *ip = NULL;
 	const char *port;
-	size_t i;
 
 	(void)netd_request_send(host_conf, "node.list", json_object(), NETD_REQUEST_MS, &list,
 				NULL);
-	json_array_foreach(json_object_get(list, "nodes"), i, node)
-		if (json_is_true(json_object_get(node, "self")))
+	JSON_EACH(node, json_object_get(list, "nodes"))
+		if (json_flag(node, "self"))
 			self = node;
 	port = strrchr(json_text(self, "address"), ':');
 	ip = get_outer_ip(host_conf, self);
@@ -112,7 +111,7 @@ static char *get_join_address(const struct host_conf *host_conf)
 
 void cluster_print_join_hint(const struct host_conf *host_conf, const json_t *response)
 {
-	const time_t expires = (time_t)json_integer_value(json_object_get(response, "expires"));
+	const time_t expires = (time_t)json_int(response, "expires");
 	AUTO_FREE char *address = get_join_address(host_conf);
 	char until[32] = "it expires";
 	struct tm tm;
@@ -231,13 +230,11 @@ static void exit_for_missing_address(const struct command_line *line)
 static void warn_of_encrypted_ports(const struct host_conf *host_conf)
 {
 	AUTO_JSON json_t *list = NULL;
-	const json_t *service;
-	size_t i;
 
 	(void)netd_request_send(host_conf, "service.list", json_object(), NETD_REQUEST_MS, &list,
 				NULL);
-	json_array_foreach(json_object_get(list, "services"), i, service)
-		if (json_is_true(json_object_get(service, "encryptedPorts"))) {
+	JSON_EACH(service, json_object_get(list, "services"))
+		if (json_flag(service, "encryptedPorts")) {
 			port_warnings_print_limits(host_conf, service);
 			return;
 		}
@@ -247,9 +244,7 @@ static void warn_of_encrypted_ports(const struct host_conf *host_conf)
 static void advise_public_member(const struct host_conf *host_conf, const json_t *self)
 {
 	AUTO_JSON json_t *node = NULL, *list = NULL;
-	const json_t *net;
 	struct ip_addr ip;
-	size_t i;
 
 	(void)netd_request_send(host_conf, "node.inspect",
 				json_pack("{s:s}", "node", json_text(self, "id")), NETD_REQUEST_MS,
@@ -261,7 +256,7 @@ static void advise_public_member(const struct host_conf *host_conf, const json_t
 	       "hosts.\n");
 	(void)netd_request_send(host_conf, "network.list", json_object(), NETD_REQUEST_MS, &list,
 				NULL);
-	json_array_foreach(json_object_get(list, "networks"), i, net)
+	JSON_EACH(net, json_object_get(list, "networks"))
 		if (json_object_get(net, "plainInPublic"))
 			notice_warn("%s", json_text(net, "plainInPublic"));
 }
@@ -364,8 +359,7 @@ int command_cluster_leave(const struct host_conf *host_conf, struct command_line
 	if (json_object_get(reply, "warning"))
 		notice_warn_text(json_text(reply, "warning"), json_text(reply, "advice"));
 	command_report_at_terminal(line, "This host has left the cluster.");
-	endpoints = json_integer_value(
-		json_object_get(json_object_get(old_status, "networks"), "endpoints"));
+	endpoints = json_int(json_object_get(old_status, "networks"), "endpoints");
 	if (endpoints > 0)
 		command_report_at_terminal(line,
 					   "Its containers on the cluster's networks are cut off. "

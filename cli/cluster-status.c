@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* heddle cluster status: the nodes, the keys, and doctor's findings about the cluster on one page. */
 #include <stdio.h>
-#include <string.h>
 
 #include "cli/cluster.h"
 #include "cli/doctor/cluster-checks.h"
@@ -15,17 +14,16 @@
 
 static void print_summary(const json_t *cluster, const json_t *nodes)
 {
-	size_t i, members = 0, alive = 0, forgotten = 0;
+	size_t members = 0, alive = 0, forgotten = 0;
 	char holders[512] = "";
-	const json_t *node;
 
-	json_array_foreach(nodes, i, node) {
-		if (strcmp(json_text(node, "state"), "left") == 0)
+	JSON_EACH(node, nodes) {
+		if (json_text_is(node, "state", "left"))
 			continue;
 		members++;
-		alive += strcmp(json_text(node, "state"), "alive") == 0;
-		forgotten += json_is_true(json_object_get(node, "forgotten"));
-		if (json_is_true(json_object_get(node, "admitter")))
+		alive += json_text_is(node, "state", "alive");
+		forgotten += json_flag(node, "forgotten");
+		if (json_flag(node, "admitter"))
 			text_append(holders, sizeof(holders), ", ", "%s", json_text(node, "name"));
 	}
 	printf("Cluster:      %.*s\n", TABLE_ID_LEN, json_text(cluster, "cluster"));
@@ -41,15 +39,12 @@ static void print_summary(const json_t *cluster, const json_t *nodes)
 /* The keys are listed from the oldest to the newest. */
 static const char *describe_key_rotation(const json_t *keys)
 {
-	const json_t *key;
-	size_t i;
-
-	json_array_foreach(keys, i, key)
-		if (!json_is_true(json_object_get(key, "held")))
+	JSON_EACH(key, keys)
+		if (!json_flag(key, "held"))
 			return "this node has not received the new key";
 	if (json_array_size(keys) <= 1)
 		return "no rotation in progress";
-	if (json_is_true(json_object_get(json_array_get(keys, json_array_size(keys) - 1), "seals")))
+	if (json_flag(json_array_get(keys, json_array_size(keys) - 1), "seals"))
 		return "the new key is in use, and an old one is still valid (next: heddle key "
 		       "rotate remove)";
 
@@ -80,9 +75,8 @@ static int print_status_page(const struct host_conf *host_conf, const json_t *st
 	int r;
 
 	print_summary(cluster, nodes);
-	printf("Gossip key:   version %lld, %s\n\n",
-	       json_integer_value(json_object_get(keyring, "order")),
-	       json_is_true(json_object_get(cluster, "locked_out"))
+	printf("Gossip key:   version %lld, %s\n\n", json_int(keyring, "order"),
+	       json_flag(cluster, "locked_out")
 		       ? "out of date: this node is locked out"
 		       : describe_key_rotation(json_object_get(keyring, "keys")));
 	r = print_nodes(host_conf, nodes, e);

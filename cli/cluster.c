@@ -45,7 +45,7 @@ static int print_netd_response_field(const struct host_conf *host_conf, const ch
 {
 	AUTO_JSON json_t *response = NULL;
 	int r = netd_request_send(host_conf, method, params, NETD_REQUEST_MS, &response, e);
-	const char *text = json_string_value(json_object_get(response, member));
+	const char *text = json_text_or(response, member, NULL);
 
 	if (r < 0)
 		return r;
@@ -127,8 +127,6 @@ static void warn_of_dead_voters(const struct host_conf *host_conf, const char *n
 	AUTO_JSON json_t *subject = NULL;
 	AUTO_JSON json_t *list = NULL;
 	AUTO_FREE char *names = NULL;
-	const json_t *voter;
-	size_t i;
 
 	if (netd_request_send(host_conf, "node.forget",
 			      json_pack("{s:s, s:b}", "node", node, "dry_run", true),
@@ -136,9 +134,9 @@ static void warn_of_dead_voters(const struct host_conf *host_conf, const char *n
 	    netd_request_send(host_conf, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL) <
 		    0)
 		return;
-	json_array_foreach(json_object_get(list, "nodes"), i, voter) {
-		const char *name = json_string_value(json_object_get(voter, "name"));
-		const char *state = json_string_value(json_object_get(voter, "state"));
+	JSON_EACH(voter, json_object_get(list, "nodes")) {
+		const char *name = json_text_or(voter, "name", NULL);
+		const char *state = json_text_or(voter, "state", NULL);
 		char *more;
 
 		if (!name || !state || strcmp(state, "dead") != 0 ||
@@ -171,8 +169,7 @@ static int confirm_cluster_key_loss(const struct host_conf *host_conf, const cha
 	    netd_request_send(host_conf, "node.forget",
 			      json_pack("{s:s, s:b}", "node", node, "dry_run", true),
 			      NETD_REQUEST_MS, &subject, NULL) < 0 ||
-	    !json_is_true(json_object_get(subject, "last_key")) ||
-	    strcmp(json_text(subject, "state"), "alive") == 0)
+	    !json_flag(subject, "last_key") || json_text_is(subject, "state", "alive"))
 		return 0;
 	question = xasprintf(
 		"Only node %s holds the cluster's key: without it no host can join any "
@@ -191,8 +188,6 @@ static int print_forget_preview(const struct host_conf *host_conf, const json_t 
 {
 	const char *name = json_text(node, "name");
 	AUTO_JSON json_t *verdict = NULL;
-	const json_t *range;
-	size_t i;
 	const int r = netd_request_send(host_conf, "node.forget",
 					json_pack("{s:s, s:b, s:b, s:b, s:b}", "node",
 						  json_text(node, "id"), "dry_run", true, "check",
@@ -202,7 +197,7 @@ static int print_forget_preview(const struct host_conf *host_conf, const json_t 
 	if (r < 0 && e->cni_code != CNI_E_CONFIG)
 		return r;
 	escape_print_line(stdout, "Node %s has the state %s.", name, json_text(node, "state"));
-	json_array_foreach(json_object_get(node, "owns"), i, range)
+	JSON_EACH(range, json_object_get(node, "owns"))
 		if (json_object_get(range, "network"))
 			escape_print_line(stdout, "It owns %s to %s of network %s.",
 					  json_text(range, "first"), json_text(range, "last"),
@@ -211,7 +206,7 @@ static int print_forget_preview(const struct host_conf *host_conf, const json_t 
 		AUTO_FREE char *refusal = xasprintf("Forgetting it would be refused: %s.", e->msg);
 
 		message_print_wrapped(stdout, refusal, 2);
-	} else if (json_is_true(json_object_get(verdict, "allowed"))) {
+	} else if (json_flag(verdict, "allowed")) {
 		puts("It would be forgotten, and its addresses would be reassigned.");
 		warn_of_dead_voters(host_conf, name);
 	} else {
@@ -280,16 +275,15 @@ static void print_disputed_range(const char *what, const json_t *range)
 {
 	const json_t *first = json_object_get(range, "first"),
 		     *last = json_object_get(range, "last");
-	const char *network = json_string_value(json_object_get(range, "network"));
-	const char *node = json_string_value(json_object_get(range, "node"));
+	const char *network = json_text_or(range, "network", NULL);
+	const char *node = json_text_or(range, "node", NULL);
 
 	if (network)
 		printf("%s: %s to %s of %s (node %s)\n", what, json_string_value(first),
 		       json_string_value(last), network, node);
 	else
 		printf("%s: %lld to %lld of %s (node %s)\n", what, json_integer_value(first),
-		       json_integer_value(last), json_string_value(json_object_get(range, "space")),
-		       node);
+		       json_integer_value(last), json_text_or(range, "space", NULL), node);
 }
 
 static int cmd_node_settle(const struct host_conf *host_conf, struct command_line *line,
@@ -302,8 +296,7 @@ static int cmd_node_settle(const struct host_conf *host_conf, struct command_lin
 		{ 0 },
 	};
 	AUTO_JSON json_t *response = NULL;
-	const json_t *range, *frozen;
-	size_t i;
+	const json_t *frozen, *first;
 	int r;
 
 	command_parse_args(
@@ -318,17 +311,17 @@ static int cmd_node_settle(const struct host_conf *host_conf, struct command_lin
 		return r;
 
 	frozen = json_object_get(response, "frozen");
-	json_array_foreach(json_object_get(response, "settled"), i, range)
+	JSON_EACH(range, json_object_get(response, "settled"))
 		print_disputed_range("settled", range);
-	json_array_foreach(frozen, i, range)
+	JSON_EACH(range, frozen)
 		print_disputed_range("frozen", range);
 	/* Each owner settles its own ranges. */
-	range = json_array_get(frozen, 0);
+	first = json_array_get(frozen, 0);
 
-	if (range && !dry_run) {
+	if (first && !dry_run) {
 		r = err_msg(e, EBUSY, "the remaining ranges belong to another node");
 		return err_advise(e, r, ": ", "run heddle node settle on node %s",
-				  json_string_value(json_object_get(range, "node")));
+				  json_text_or(first, "node", NULL));
 	}
 	return 0;
 }
@@ -396,7 +389,7 @@ static json_t *format_local_time(const json_t *seconds)
 
 static json_t *format_token_row(const json_t *token)
 {
-	const bool revoked = json_is_true(json_object_get(token, "revoked"));
+	const bool revoked = json_flag(token, "revoked");
 
 	return json_pack("{s:O, s:s, s:o, s:o, s:s, s:s}", "ID", json_object_get(token, "id"),
 			 "State", revoked ? "revoked" : "valid", "CreatedAt",

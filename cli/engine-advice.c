@@ -116,10 +116,7 @@ static void warn_with_alternative(const struct store *store, const struct found_
 void engine_advice_warn_attached(const struct store *store, const struct found_container *found,
 				 const struct endpoint_specs *specs, const json_t *rows)
 {
-	const json_t *row;
-	size_t i;
-
-	json_array_foreach(found->engine_command ? rows : NULL, i, row) {
+	JSON_EACH(row, found->engine_command ? rows : NULL) {
 		const struct network *net = store_network_by_name(store, json_text(row, "Network"));
 		const char *ifname = json_text(row, "Interface");
 		AUTO_FREE char *problem = NULL;

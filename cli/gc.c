@@ -21,10 +21,7 @@
 /* Adds one row for each resource of the attachment. */
 static int add_gc_report_rows(json_t *list, const struct inventory_endpoint *ep, struct err *e)
 {
-	const json_t *resource;
-	size_t i;
-
-	json_array_foreach(ep->host_resources, i, resource) {
+	JSON_EACH(resource, ep->host_resources) {
 		json_t *row = json_pack("{s:O, s:O, s:s, s:s, s:s, s:s}", "kind",
 					json_object_get(resource, "kind"), "name",
 					json_object_get(resource, "name"), "network", ep->network,
@@ -44,10 +41,8 @@ static int add_gc_report_rows(json_t *list, const struct inventory_endpoint *ep,
 static void print_gc_report(const char *verb, const json_t *list)
 {
 	static const char *const owner_keys[] = { "network", "container", "interface" };
-	const json_t *row;
-	size_t i;
 
-	json_array_foreach(list, i, row) {
+	JSON_EACH(row, list) {
 		const char *why = json_text(row, "why");
 		char owner[1024] = "";
 

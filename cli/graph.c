@@ -266,10 +266,8 @@ static void for_each_published_port(const struct picture *p,
 {
 	for (size_t i = 0; i < p->inventory->n_endpoints; i++) {
 		AUTO_JSON json_t *ports = port_mappings_format(p->inventory->endpoints[i]->ports);
-		const json_t *port;
-		size_t k;
 
-		json_array_foreach(ports, k, port)
+		JSON_EACH_AT(k, port, ports)
 			fn(p, i, k, json_string_value(port));
 	}
 }

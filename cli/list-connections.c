@@ -12,6 +12,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/ip.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/container-name.h"
 #include "lib/kernel/netns.h"
@@ -40,25 +41,22 @@ static json_t *map_addresses_to_names(const json_t *containers)
 {
 	AUTO_JSON json_t *networks = json_object();
 	json_t *names = json_object();
-	const json_t *row, *address;
 	unsigned int n_unreadable = 0;
-	size_t i, k;
 
-	json_array_foreach(containers, i, row) {
+	JSON_EACH(row, containers) {
 		if (!json_is_object(json_object_get(row, "Listens"))) {
-			n_unreadable += strcmp(json_string_value(json_object_get(row, "Status")),
-					       "alive") == 0;
+			n_unreadable += strcmp(json_text_or(row, "Status", NULL), "alive") == 0;
 			continue;
 		}
-		json_array_foreach(json_object_get(row, "Addresses"), k, address) {
+		JSON_EACH(address, json_object_get(row, "Addresses")) {
 			const char *ip = json_string_value(address);
 
 			(void)json_object_setn(names, ip, strcspn(ip, "/"),
 					       json_object_get(row, "Name"));
 		}
 	}
-	json_array_foreach(containers, i, row) {
-		const char *network = json_string_value(json_object_get(row, "Network"));
+	JSON_EACH(row, containers) {
+		const char *network = json_text_or(row, "Network", NULL);
 
 		if (!json_object_get(networks, network))
 			add_remote_dns_names(network, names);
@@ -82,15 +80,14 @@ static json_t *map_addresses_to_names(const json_t *containers)
 static json_t *look_at_connections(const struct host_conf *host_conf, const json_t *containers)
 {
 	AUTO_JSON json_t *first = connections_list(host_conf, containers, NULL, 0), *second = NULL;
-	json_t *pending = json_object_get(first, "handshakes"), *links, *value;
-	const char *key;
+	json_t *pending = json_object_get(first, "handshakes"), *links;
 
 	if (json_object_size(pending) == 0)
 		return json_incref(json_object_get(first, "links"));
 	(void)usleep(SECOND_LOOK_US);
 	second = connections_list(host_conf, containers, NULL, 0);
 	links = json_object_get(second, "links");
-	json_object_foreach(pending, key, value)
+	JSON_EACH_MEMBER(key, value, pending)
 		if (json_object_get(json_object_get(second, "handshakes"), key))
 			(void)json_object_set_new(links, key,
 						  json_pack("[i, i, i, i]", 1, 1, 0, 0));
@@ -149,8 +146,6 @@ int command_list_connections(const struct host_conf *host_conf, struct command_l
 		{ 0 },
 	};
 	AUTO_JSON json_t *containers = NULL, *links = NULL, *names = NULL, *rows = json_array();
-	const char *key;
-	json_t *sums;
 	int r;
 
 	command_parse_args(
@@ -166,7 +161,7 @@ int command_list_connections(const struct host_conf *host_conf, struct command_l
 		return r;
 	links = look_at_connections(host_conf, containers);
 	names = map_addresses_to_names(containers);
-	json_object_foreach(links, key, sums)
+	JSON_EACH_MEMBER(key, sums, links)
 		(void)json_array_append_new(rows, format_connection_row(key, sums, names));
 
 	return table_print(columns, ARRAY_SIZE(columns), rows, &style, e);

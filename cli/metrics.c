@@ -64,18 +64,15 @@ static void add_addresses(json_t *samples, const char *network, const char *subn
 static void add_overlays(const struct host_conf *host_conf, json_t *samples)
 {
 	AUTO_JSON json_t *list = nullptr;
-	const json_t *net, *count;
 	struct err why = { 0 };
-	size_t i, k;
 
 	if (netd_request_send(host_conf, "network.list", json_pack("{s:b}", "addresses", true),
 			      NETD_REQUEST_MS, &list, &why) < 0)
 		notice_warn_failure(&why, "the addresses of overlays are not counted");
-	json_array_foreach(json_object_get(list, "networks"), i, net)
-		json_array_foreach(json_object_get(net, "addresses"), k, count)
+	JSON_EACH(net, json_object_get(list, "networks"))
+		JSON_EACH(count, json_object_get(net, "addresses"))
 			add_addresses(samples, json_text(net, "name"), json_text(count, "subnet"),
-				      json_integer_value(json_object_get(count, "inUse")),
-				      json_integer_value(json_object_get(count, "available")));
+				      json_int(count, "inUse"), json_int(count, "available"));
 }
 
 static void add_verdicts(json_t *samples, const struct network *net)
@@ -176,12 +173,10 @@ static void write_samples(void *ctx, struct metrics_page *page)
 {
 	for (const struct metric *m = figures; m < figures + ARRAY_SIZE(figures); m++) {
 		json_t *samples = json_object_get(ctx, m->name);
-		const json_t *value;
-		const char *labels;
 
 		if (json_object_size(samples) > 0)
 			metrics_write_header(page, m->name, m->type, m->help);
-		json_object_foreach(samples, labels, value)
+		JSON_EACH_MEMBER(labels, value, samples)
 			metrics_write_sample(page, m->name, json_number_value(value), "%s", labels);
 	}
 }

@@ -11,6 +11,7 @@
 #include "cli/print/table.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/cni/container-name.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/network.h"
@@ -107,8 +108,6 @@ int command_list_dns_names(const struct host_conf *host_conf, struct command_lin
 		{ 0 },
 	};
 	AUTO_JSON json_t *rows = json_array();
-	const json_t *row;
-	size_t i;
 	int r;
 
 	command_parse_args(line, options, "[NETWORK]",
@@ -119,7 +118,7 @@ int command_list_dns_names(const struct host_conf *host_conf, struct command_lin
 		return r;
 
 	/* Show the NODE column only if a container is on another node. */
-	json_array_foreach(rows, i, row)
+	JSON_EACH(row, rows)
 		if (json_string_length(json_object_get(row, "Node")) > 0)
 			columns[4].is_hidden = false;
 

@@ -2,7 +2,6 @@
 /* heddle network ls: list this host's networks, as `docker network ls` does. */
 #include "cli/network-ls.h"
 
-#include <string.h>
 #include <unistd.h>
 
 #include "cli/print/network-filter.h"
@@ -30,21 +29,18 @@ static bool add_user_allowed_column(const struct host_conf *host_conf, const str
 				    json_t *rows)
 {
 	AUTO_JSON json_t *allowed = NULL;
-	const json_t *net;
 	struct err e = { 0 };
-	json_t *row;
-	size_t i, k;
 
 	if (!users_daemon_is_needed(host_conf) || !users_daemon_is_available())
 		return false;
 	if (users_daemon_call("networks", json_object(), -1, &allowed, &e) < 0)
 		notice_warn_error(&e);
-	json_array_foreach(rows, i, row) {
+	JSON_EACH(row, rows) {
 		const struct network *stored = store_network_by_name(s, json_text(row, "Name"));
 
 		json_object_set_new(row, "Allowed",
 				    json_boolean(stored && is_unseen_private_network(stored)));
-		json_array_foreach(allowed, k, net) {
+		JSON_EACH(net, allowed) {
 			if (json_equal(json_object_get(net, "Name"), json_object_get(row, "Name")))
 				json_object_set_new(row, "Allowed", json_true());
 		}
@@ -58,11 +54,9 @@ static bool complete_encrypted_column(const struct host_conf *host_conf, json_t 
 {
 	AUTO_JSON json_t *list = NULL;
 	bool has_overlay = false;
-	json_t *row;
-	size_t i;
 
-	json_array_foreach(rows, i, row) {
-		if (strcmp(json_text(row, "Scope"), network_scope_str(NETWORK_SWARM)) != 0)
+	JSON_EACH(row, rows) {
+		if (!json_text_is(row, "Scope", network_scope_str(NETWORK_SWARM)))
 			continue;
 		if (!has_overlay)
 			(void)netd_request_send(host_conf, "node.list", json_object(),
@@ -99,7 +93,7 @@ static json_t *list_restrictions(const struct network *net, bool is_internal)
 /* Adds to @row what only the table at a terminal shows. */
 static void add_terminal_fields(const struct network *net, json_t *row)
 {
-	const bool is_internal = json_is_true(json_object_get(row, "Internal"));
+	const bool is_internal = json_flag(row, "Internal");
 
 	json_object_set_new(row, "Restricted", list_restrictions(net, is_internal));
 	/* Origin is "podman" both for Podman's own networks and for those with heddle's driver. */
@@ -109,10 +103,7 @@ static void add_terminal_fields(const struct network *net, json_t *row)
 
 static bool has_restricted_row(const json_t *rows)
 {
-	const json_t *row;
-	size_t i;
-
-	json_array_foreach(rows, i, row)
+	JSON_EACH(row, rows)
 		if (json_array_size(json_object_get(row, "Restricted")) > 0)
 			return true;
 

@@ -212,12 +212,10 @@ static bool changes_attachments(const struct update_job *job)
 static void add_missing_restarts(json_t *rows, const json_t *more)
 {
 	AUTO_JSON json_t *listed = json_object();
-	json_t *row;
-	size_t i;
 
-	json_array_foreach(rows, i, row)
+	JSON_EACH(row, rows)
 		json_object_set(listed, json_text(row, "id"), row);
-	json_array_foreach(more, i, row)
+	JSON_EACH(row, more)
 		if (!json_object_get(listed, json_text(row, "id")))
 			json_array_append(rows, row);
 }

@@ -9,23 +9,22 @@
 
 static json_t *list_node_notes(const json_t *node, bool is_locked_out)
 {
-	json_int_t no_live_peer_s = json_integer_value(json_object_get(node, "alone_s"));
-	const char *not_ready_reason = json_string_value(json_object_get(node, "why"));
+	json_int_t no_live_peer_s = json_int(node, "alone_s");
+	const char *not_ready_reason = json_text_or(node, "why", NULL);
 	json_t *notes = json_array();
 
 	if (is_locked_out)
 		json_array_append_new(notes, json_string("locked out"));
-	else if (json_is_true(json_object_get(node, "forgotten")))
+	else if (json_flag(node, "forgotten"))
 		json_array_append_new(notes, json_string("forgotten"));
 	if (not_ready_reason && !is_locked_out)
 		json_array_append_new(notes,
 				      json_sprintf("no new containers: %s", not_ready_reason));
 	if (no_live_peer_s > 0)
 		json_array_append_new(notes, json_sprintf("alone for %d s", (int)no_live_peer_s));
-	if (json_is_true(json_object_get(node, "drained")))
+	if (json_flag(node, "drained"))
 		json_array_append_new(notes, json_string("drained"));
-	if (json_is_true(json_object_get(node, "admitter")) &&
-	    strcmp(json_text(node, "state"), "left") != 0)
+	if (json_flag(node, "admitter") && !json_text_is(node, "state", "left"))
 		json_array_append_new(notes, json_string("cluster's key"));
 
 	return notes;
@@ -55,10 +54,9 @@ static json_t *format_node_row(const json_t *node)
 				     { "over", "Over" },
 				     { "outside", "Address" },
 				     { "version", "Version" } };
-	const bool is_locked_out = json_is_true(json_object_get(node, "locked_out"));
-	const bool is_forgotten = json_is_true(json_object_get(node, "forgotten"));
-	const bool is_forgotten_but_alive = is_forgotten &&
-					    strcmp(json_text(node, "state"), "alive") == 0;
+	const bool is_locked_out = json_flag(node, "locked_out");
+	const bool is_forgotten = json_flag(node, "forgotten");
+	const bool is_forgotten_but_alive = is_forgotten && json_text_is(node, "state", "alive");
 	AUTO_JSON json_t *row = json_object();
 
 	for (size_t i = 0; i < ARRAY_SIZE(required_fields); i++)
@@ -81,7 +79,7 @@ static json_t *format_node_row(const json_t *node)
 /* Describes packet loss in one direction; NULL if there is none, or it is unknown. */
 static const char *describe_tunnel_loss(const json_t *tunnel, const char *direction)
 {
-	const char *state = json_string_value(json_object_get(tunnel, direction));
+	const char *state = json_text_or(tunnel, direction, NULL);
 
 	if (!state || strcmp(state, "ok") == 0 || strcmp(state, "unknown") == 0)
 		return NULL;
@@ -89,18 +87,11 @@ static const char *describe_tunnel_loss(const json_t *tunnel, const char *direct
 	return strcmp(state, "small") == 0 ? "only small arrive" : "none arrive";
 }
 
-static bool is_tunnel_direction_ok(const json_t *tunnel, const char *direction)
-{
-	const char *state = json_string_value(json_object_get(tunnel, direction));
-
-	return state && strcmp(state, "ok") == 0;
-}
-
 /* "ok by pub1": relayed by that node; "ok over TCP": UDP is blocked. */
 static json_t *format_tunnel_status(const json_t *tunnel, const json_t *row)
 {
-	const char *relay = json_string_value(json_object_get(row, "By"));
-	const char *transport = json_string_value(json_object_get(row, "Over"));
+	const char *relay = json_text_or(row, "By", NULL);
+	const char *transport = json_text_or(row, "Over", NULL);
 	const char *tx_loss = describe_tunnel_loss(tunnel, "to");
 	const char *rx_loss = describe_tunnel_loss(tunnel, "from");
 	AUTO_JSON json_t *state = NULL;
@@ -112,7 +103,7 @@ static json_t *format_tunnel_status(const json_t *tunnel, const json_t *row)
 	else if (tx_loss || rx_loss)
 		state = json_sprintf("%s %s", tx_loss ? tx_loss : rx_loss,
 				     tx_loss ? "there" : "here");
-	else if (is_tunnel_direction_ok(tunnel, "to") && is_tunnel_direction_ok(tunnel, "from"))
+	else if (json_text_is(tunnel, "to", "ok") && json_text_is(tunnel, "from", "ok"))
 		state = json_string("ok");
 	else
 		state = json_string("-");
@@ -125,10 +116,7 @@ static json_t *format_tunnel_status(const json_t *tunnel, const json_t *row)
 
 static const json_t *find_tunnel_to_node(const json_t *tunnels, const json_t *node)
 {
-	const json_t *tunnel;
-	size_t i;
-
-	json_array_foreach(tunnels, i, tunnel)
+	JSON_EACH(tunnel, tunnels)
 		if (json_equal(json_object_get(tunnel, "id"), json_object_get(node, "ID")))
 			return tunnel;
 
@@ -137,18 +125,15 @@ static const json_t *find_tunnel_to_node(const json_t *tunnels, const json_t *no
 
 static void add_lan_overlap_note(const json_t *net, json_t *row)
 {
-	const char *name = json_string_value(json_object_get(net, "name"));
-	const json_t *lan;
-	size_t i;
+	const char *name = json_text_or(net, "name", NULL);
 
-	json_array_foreach(json_object_get(net, "lans"), i, lan)
-		if (json_is_true(json_object_get(lan, "refuses")) &&
+	JSON_EACH(lan, json_object_get(net, "lans"))
+		if (json_flag(lan, "refuses") &&
 		    json_equal(json_object_get(lan, "node"), json_object_get(row, "Name"))) {
 			(void)json_array_append_new(
 				json_object_get(row, "Notes"),
 				json_sprintf("no containers of %s: it would hide the LAN %s",
-					     name ? name : "",
-					     json_string_value(json_object_get(lan, "lan"))));
+					     name ? name : "", json_text_or(lan, "lan", NULL)));
 			return;
 		}
 }
@@ -156,16 +141,14 @@ static void add_lan_overlap_note(const json_t *net, json_t *row)
 /* How packets get to @node. In a cluster with a tunnel, "outside" is null without a direct path. */
 static json_t *format_node_path(const json_t *node, const json_t *tunnel)
 {
-	if (json_is_true(json_object_get(node, "self")) ||
-	    strcmp(json_text(node, "state"), "alive") != 0)
+	if (json_flag(node, "self") || !json_text_is(node, "state", "alive"))
 		return json_string("-");
 	if (json_object_get(node, "by"))
 		return json_sprintf("relayed by %s", json_text(node, "by"));
 	if (json_object_get(node, "over"))
 		return json_sprintf("over %s", json_text(node, "over"));
 	if (!json_object_get(node, "outside") &&
-	    (json_object_get(node, "fault") ||
-	     json_is_true(json_object_get(tunnel, "unreachable"))))
+	    (json_object_get(node, "fault") || json_flag(tunnel, "unreachable")))
 		return json_string("none");
 
 	return json_string(json_is_null(json_object_get(node, "outside")) ? "none" : "direct");
@@ -175,14 +158,12 @@ json_t *cluster_format_node_rows(const struct host_conf *host_conf, const json_t
 {
 	AUTO_JSON json_t *tunnels = NULL, *networks = NULL;
 	json_t *rows = json_array();
-	const json_t *node, *net;
-	size_t i, k;
 
 	(void)netd_request_send(host_conf, "tunnel.list", json_object(), NETD_REQUEST_MS, &tunnels,
 				NULL);
 	(void)netd_request_send(host_conf, "network.list", json_object(), NETD_REQUEST_MS,
 				&networks, NULL);
-	json_array_foreach(nodes, i, node) {
+	JSON_EACH(node, nodes) {
 		json_t *row = format_node_row(node);
 		const json_t *tunnel =
 			find_tunnel_to_node(json_object_get(tunnels, "tunnels"), row);
@@ -198,7 +179,7 @@ json_t *cluster_format_node_rows(const struct host_conf *host_conf, const json_t
 					  age_s && json_integer_value(age_s) >= 0
 						  ? json_integer(json_integer_value(age_s))
 						  : json_string("-"));
-		json_array_foreach(json_object_get(networks, "networks"), k, net)
+		JSON_EACH(net, json_object_get(networks, "networks"))
 			add_lan_overlap_note(net, row);
 		(void)json_array_append_new(rows, row);
 	}

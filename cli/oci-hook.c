@@ -17,6 +17,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
@@ -79,7 +80,7 @@ static int oci_hook_attach(const struct host_conf *host_conf, const struct store
 	if (r < 0)
 		return r;
 
-	root = json_string_value(json_object_get(json_object_get(config, "root"), "path"));
+	root = json_text_or(json_object_get(config, "root"), "path", NULL);
 	if (root && state->pid != 0) {
 		root_path = xasprintf("%s/%s", *root == '/' ? "" : state->bundle, root);
 		resolv_conf_mount_in_container(host_conf, state->id, (pid_t)state->pid, root_path);
@@ -91,11 +92,9 @@ static int oci_hook_attach(const struct host_conf *host_conf, const struct store
 /* An annotation may come from the image, which must not override the hook's own @network. */
 static int refuse_annotations(const struct oci_state *state, const char *network, struct err *e)
 {
-	const char *key;
-	json_t *value;
 	int r;
 
-	json_object_foreach(state->annotations, key, value) {
+	JSON_EACH_MEMBER(key, value, state->annotations) {
 		if (strncmp(key, OCI_ANNOTATION_PREFIX, strlen(OCI_ANNOTATION_PREFIX)) != 0)
 			continue;
 		r = err_msg(e, EINVAL,

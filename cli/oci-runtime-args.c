@@ -11,6 +11,7 @@
 #include "host/attachments/container-attach.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/decimal.h"
+#include "lib/base/json.h"
 #include "lib/docker/engine-container.h"
 
 /* Whether a global option takes its value from the next argument. */
@@ -80,8 +81,7 @@ bool oci_args_parse(int argc, char *const *argv, struct runtime_args *ret)
 bool oci_is_stop_signal(int signal, const json_t *annotations,
 			const struct engine_container *docker_config)
 {
-	const char *text = json_string_value(
-		json_object_get(annotations, "org.opencontainers.image.stopSignal"));
+	const char *text = json_text_or(annotations, "org.opencontainers.image.stopSignal", NULL);
 
 	if (json_object_get(annotations, CRI_TYPE_ANNOTATION))
 		return signal != SIGKILL;
@@ -97,7 +97,7 @@ bool oci_is_pod_container(const json_t *annotations)
 					    "io.kubernetes.cri-o.ContainerType" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-		const char *type = json_string_value(json_object_get(annotations, keys[i]));
+		const char *type = json_text_or(annotations, keys[i], NULL);
 
 		if (type && strcmp(type, "container") == 0)
 			return true;

@@ -10,6 +10,7 @@
 #include "host/attachments/endpoint-spec.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 
 /* ---- state document -------------------------------------------------------- */
 
@@ -112,10 +113,7 @@ int oci_get_netns_path(const struct oci_state *state, json_t *config, char ret[P
 int oci_parse_annotations(const struct oci_state *state, struct attach_options *ret,
 			  const char **ret_name, struct err *e)
 {
-	const char *key;
-	json_t *value;
-
-	json_object_foreach(state->annotations, key, value) {
+	JSON_EACH_MEMBER(key, value, state->annotations) {
 		const char *suffix = key + strlen(OCI_ANNOTATION_PREFIX),
 			   *text = json_string_value(value);
 		int r = 0;

@@ -32,13 +32,11 @@ static json_t *build_docker_create_argv(const json_t *doc, const char *name, boo
 			      : json_pack("[s, s, s, s, s, s, s, s, s, s, s]", "docker", "network",
 					  "create", "-d", "heddle", "--ipam-driver", "heddle",
 					  "--ipam-opt", config, "-o", config);
-	const json_t *subnet;
-	size_t i;
 
-	if (json_is_true(json_object_get(doc, "internal")))
+	if (json_flag(doc, "internal"))
 		json_array_append_new(words, json_string("--internal"));
 	/* A swarm network takes its subnets from @config. */
-	json_array_foreach(swarm ? NULL : json_object_get(doc, "subnets"), i, subnet) {
+	JSON_EACH(subnet, swarm ? NULL : json_object_get(doc, "subnets")) {
 		const char *net = json_text(subnet, "subnet");
 
 		if (strchr(net, ':'))
@@ -79,8 +77,6 @@ int command_docker_join(const struct host_conf *host_conf, struct command_line *
 	AUTO_JSON json_t *doc = NULL, *words = NULL;
 	AUTO_FREE const char **argv = NULL;
 	const char *name, *scope;
-	const json_t *word;
-	size_t i;
 	int r;
 
 	command_parse_args(
@@ -108,7 +104,7 @@ int command_docker_join(const struct host_conf *host_conf, struct command_line *
 	if (swarm || !build_docker_inspect_argv(name, &words))
 		words = build_docker_create_argv(doc, name, swarm);
 	argv = xcalloc(json_array_size(words) + 1, sizeof(*argv));
-	json_array_foreach(words, i, word) {
+	JSON_EACH_AT(i, word, words) {
 		argv[i] = json_string_value(word);
 		if (!run && !line->json)
 			printf("%s%c", argv[i], i + 1 < json_array_size(words) ? ' ' : '\n');

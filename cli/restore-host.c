@@ -39,14 +39,11 @@ static bool is_attachment_veth(const struct link *link)
 static bool depends_on_heddle(const struct store *s, const struct inventory_endpoint *ep)
 {
 	const struct network *net = store_network_by_name(s, ep->network);
-	const json_t *iface;
-	size_t i;
 
 	if (ep->origin != ORIGIN_OTHER || (net && net->origin == NETWORK_OURS))
 		return true;
-	json_array_foreach(ep->cache_entry ? json_object_get(ep->cache_entry->result, "interfaces")
-					   : NULL,
-			   i, iface) {
+	JSON_EACH(iface,
+		  ep->cache_entry ? json_object_get(ep->cache_entry->result, "interfaces") : NULL) {
 		const char *name = json_text(iface, "name");
 
 		if (!*json_text(iface, "sandbox") &&

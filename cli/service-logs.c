@@ -91,14 +91,12 @@ static int add_local_tasks(const struct host_conf *host_conf, const json_t *serv
 {
 	const char *self = json_text(service_hosts_find_self(service), "name");
 	int status = COMMAND_OK;
-	const json_t *task;
-	size_t i;
 
 	add_started_tasks(host_conf, service, readers);
-	json_array_foreach(json_object_get(service, "tasks"), i, task) {
+	JSON_EACH(task, json_object_get(service, "tasks")) {
 		const char *name = json_text(task, "name");
 
-		if (strcmp(json_text(task, "node"), self) != 0 ||
+		if (!json_text_is(task, "node", self) ||
 		    json_object_get(readers->command_by_task, name) ||
 		    add_foreign_task(task, readers))
 			continue;
@@ -117,15 +115,13 @@ static int add_other_hosts(const struct host_conf *host_conf, const json_t *serv
 	AUTO_JSON json_t *hosts = service_hosts_select(service, 0), *left_out = json_array();
 	AUTO_JSON json_t *words = json_pack("[s, s]", "logs", json_text(service, "id"));
 	AUTO_FREE char *names = NULL;
-	json_t *host;
-	size_t i;
 
 	(void)json_array_extend(words, readers->options);
-	json_array_foreach(hosts, i, host) {
+	JSON_EACH(host, hosts) {
 		json_t *command = NULL;
 		struct err e = { 0 };
 
-		if (!is_for_all_hosts || !json_is_true(json_object_get(host, "alive")))
+		if (!is_for_all_hosts || !json_flag(host, "alive"))
 			(void)json_array_append(left_out, host);
 		else if (service_hosts_build_command(host_conf, host, words, &command, &e) < 0)
 			return command_error(&e);
@@ -158,16 +154,14 @@ static bool run_readers(const struct log_readers *readers, const json_t *service
 				json_object_size(readers->command_by_host) + 1,
 			sizeof(*programs));
 	AUTO_FREE char *query = docker_logs_format_query(readers->options);
-	const json_t *command;
-	const char *name;
 	size_t n = 0;
 
-	json_object_foreach(readers->command_by_task, name, command)
+	JSON_EACH_MEMBER(name, command, readers->command_by_task)
 		programs[n++] = (struct prefixed_program){
 			command, .task = name, .host = self,
 			.docker_query = is_for_local_dockerd(command) ? query : nullptr
 		};
-	json_object_foreach(readers->command_by_host, name, command)
+	JSON_EACH_MEMBER(name, command, readers->command_by_host)
 		programs[n++] = (struct prefixed_program){
 			command, .host = name,
 			.must_confirm = service_hosts_can_confirm(service, name)

@@ -11,6 +11,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/netd-client.h"
 #include "lib/kernel/lan-bridge.h"
@@ -56,7 +57,7 @@ static int call_netd_for_address(const char *method, const struct network *net, 
 	AUTO_JSON json_t *answer = NULL;
 	int r = netd_call_idempotent(NULL, method, params, NETD_TIMEOUT_MS, &answer, e);
 
-	if (r == 0 && ret && ip_parse(json_string_value(json_object_get(answer, "ip")), ret) < 0)
+	if (r == 0 && ret && ip_parse(json_text_or(answer, "ip", NULL), ret) < 0)
 		return err_msg(e, EPROTO, "netd's response has no address");
 
 	return r;

@@ -9,6 +9,7 @@
 
 #include "ipam/host-local.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/json.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/exec.h"
 #include "lib/base/build-id.h"
@@ -121,7 +122,7 @@ static int exec_ipam_add(const struct ipam *ipam, const struct cni_request *rq,
 		if (r == 0) {
 			root = jn_root(doc);
 			root.key = "result";
-			version_str = json_string_value(json_object_get(doc, "cniVersion"));
+			version_str = json_text_or(doc, "cniVersion", NULL);
 			(void)cni_version_parse(version_str ?: "", &version);
 			r = cni_result_from_json(&root, version, res, e);
 		}

@@ -4,6 +4,7 @@
 
 #include "ipam/host-local.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
@@ -103,7 +104,7 @@ static bool can_lack_runtime_ranges(const struct cni_request *rq)
 {
 	const json_t *capabilities = json_object_get(rq->conf.json, "capabilities");
 
-	return rq->command == CNI_STATUS && json_is_true(json_object_get(capabilities, "ipRanges"));
+	return rq->command == CNI_STATUS && json_flag(capabilities, "ipRanges");
 }
 
 int host_local_conf_read(const struct cni_request *rq, struct host_local_conf *ret, struct err *e)

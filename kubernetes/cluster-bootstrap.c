@@ -36,11 +36,8 @@ static bool kube_node_exists(const struct bootstrap_view *v, const char *name)
 static const json_t *find_netd_member(const struct bootstrap_view *v, const char *key,
 				      const char *value)
 {
-	const json_t *m;
-	size_t i;
-
-	json_array_foreach(v->members, i, m)
-		if (strcmp(json_text(m, key), value) == 0)
+	JSON_EACH(m, v->members)
+		if (json_text_is(m, key, value))
 			return m;
 
 	return NULL;
@@ -54,10 +51,7 @@ static const json_t *find_netd_member(const struct bootstrap_view *v, const char
 static const char *find_other_node_in_secret(const struct bootstrap_view *v, const json_t *secret,
 					     bool node_must_exist)
 {
-	const char *key;
-	json_t *value;
-
-	json_object_foreach((json_t *)secret, key, value)
+	JSON_EACH_MEMBER(key, value, (json_t *)secret)
 		if (strncmp(key, ENTRY, ENTRY_LEN) == 0 &&
 		    strcmp(key + ENTRY_LEN, v->own_name) != 0 &&
 		    kube_node_exists(v, key + ENTRY_LEN) == node_must_exist &&
@@ -70,11 +64,8 @@ static const char *find_other_node_in_secret(const struct bootstrap_view *v, con
 /* The leader, which does the cluster-wide tasks, is the live member with the lowest name. */
 static bool is_cluster_leader(const struct bootstrap_view *v)
 {
-	const json_t *m;
-	size_t i;
-
-	json_array_foreach(v->members, i, m)
-		if (strcmp(json_text(m, "state"), "alive") == 0 &&
+	JSON_EACH(m, v->members)
+		if (json_text_is(m, "state", "alive") &&
 		    kube_node_exists(v, json_text(m, "name")) &&
 		    strcmp(json_text(m, "name"), v->own_name) < 0)
 			return false;
@@ -138,11 +129,9 @@ static struct plan plan_bootstrap_as_nonmember(const struct bootstrap_view *v)
  */
 static bool is_in_split_cluster(const struct bootstrap_view *v)
 {
-	const char *key;
-	json_t *value;
 	bool lists_other_nodes = false;
 
-	json_object_foreach((json_t *)v->secret, key, value) {
+	JSON_EACH_MEMBER(key, value, (json_t *)v->secret) {
 		if (strncmp(key, ENTRY, ENTRY_LEN) != 0 ||
 		    strcmp(key + ENTRY_LEN, v->own_name) == 0 || json_string_length(value) == 0)
 			continue;
@@ -176,7 +165,7 @@ static struct plan plan_bootstrap_as_member(const struct bootstrap_view *v)
 {
 	const char *id = json_text(v->cluster_status, "id"), *deleted_node_name;
 
-	if (json_is_true(json_object_get(v->cluster_status, "locked_out")))
+	if (json_flag(v->cluster_status, "locked_out"))
 		return (struct plan){ .step = PLAN_LEAVE };
 	if (!v->secret && bootstrap_is_tag_foreign(v))
 		return (struct plan){ .step = PLAN_LEAVE };
@@ -188,7 +177,7 @@ static struct plan plan_bootstrap_as_member(const struct bootstrap_view *v)
 		return make_wait_plan(bad_key_message);
 	if (!*v->secret_public_key_hex)
 		return (struct plan){ .step = PLAN_RESTORE };
-	if (strcmp(json_text(v->cluster_status, "cluster"), v->secret_public_key_hex) != 0)
+	if (!json_text_is(v->cluster_status, "cluster", v->secret_public_key_hex))
 		return (struct plan){ .step = PLAN_LEAVE };
 	/* This node is a member, but the Secret does not say so. */
 	if (strcmp(get_member_id_from_secret(v, v->own_name), id) != 0) {
@@ -198,10 +187,9 @@ static struct plan plan_bootstrap_as_member(const struct bootstrap_view *v)
 			return make_wait_plan("netd has not learned of the other members yet");
 		return (struct plan){ .step = PLAN_LEAVE };
 	}
-	if (!json_is_true(json_object_get(v->cluster_status, "admitter")))
+	if (!json_flag(v->cluster_status, "admitter"))
 		return (struct plan){ .step = PLAN_ADMIT };
-	if (*v->kube_system_uid &&
-	    strcmp(json_text(v->cluster_status, "tag"), v->kube_system_uid) != 0)
+	if (*v->kube_system_uid && !json_text_is(v->cluster_status, "tag", v->kube_system_uid))
 		return (struct plan){ .step = PLAN_TAG };
 	if (is_cluster_leader(v)) {
 		deleted_node_name = find_other_node_in_secret(v, v->secret, false);
@@ -226,8 +214,7 @@ struct plan bootstrap_plan_next_step(const struct bootstrap_view *v)
 	if (strcmp(phase, "up") == 0)
 		return plan_bootstrap_as_member(v);
 	/* A member has the phase "none" too while it cannot start, as on a clone. */
-	if (strcmp(phase, "none") == 0 &&
-	    !json_is_true(json_object_get(v->cluster_status, "member")))
+	if (strcmp(phase, "none") == 0 && !json_flag(v->cluster_status, "member"))
 		return plan_bootstrap_as_nonmember(v);
 
 	return make_wait_plan(v->netd_reason);
@@ -251,20 +238,19 @@ static bool member_is_replaced(const struct bootstrap_view *v, const json_t *mem
 	const char *name = json_text(member, "name");
 
 	return get_secret_member_entry(v, name) &&
-	       strcmp(get_member_id_from_secret(v, name), json_text(member, "id")) != 0;
+	       !json_text_is(member, "id", get_member_id_from_secret(v, name));
 }
 
 json_t *bootstrap_find_removed_members(const struct bootstrap_view *v)
 {
-	json_t *removed_member_ids = json_array(), *m;
-	size_t i;
+	json_t *removed_member_ids = json_array();
 
 	if (!is_cluster_leader(v))
 		return removed_member_ids;
-	json_array_foreach(v->members, i, m) {
+	JSON_EACH(m, v->members) {
 		const char *name = json_text(m, "name");
 
-		if (strcmp(json_text(m, "state"), "dead") == 0 &&
+		if (json_text_is(m, "state", "dead") &&
 		    ((!kube_node_exists(v, name) && member_is_long_dead(m)) ||
 		     member_is_replaced(v, m)))
 			json_array_append(removed_member_ids, json_object_get(m, "id"));
@@ -275,12 +261,9 @@ json_t *bootstrap_find_removed_members(const struct bootstrap_view *v)
 
 const char *bootstrap_find_awaited_member(const struct bootstrap_view *v)
 {
-	const json_t *m;
-	size_t i;
-
-	json_array_foreach(v->members, i, m)
-		if (strcmp(json_text(m, "state"), "dead") == 0 &&
-		    kube_node_exists(v, json_text(m, "name")) && !member_is_replaced(v, m))
+	JSON_EACH(m, v->members)
+		if (json_text_is(m, "state", "dead") && kube_node_exists(v, json_text(m, "name")) &&
+		    !member_is_replaced(v, m))
 			return json_text(m, "name");
 
 	return "";
@@ -288,10 +271,9 @@ const char *bootstrap_find_awaited_member(const struct bootstrap_view *v)
 
 json_t *bootstrap_list_seeds(const struct bootstrap_view *v)
 {
-	json_t *seeds = json_array(), *address;
-	const char *name;
+	json_t *seeds = json_array();
 
-	json_object_foreach((json_t *)v->node_addresses, name, address)
+	JSON_EACH_MEMBER(name, address, (json_t *)v->node_addresses)
 		if (strcmp(name, v->own_name) != 0 && *get_member_id_from_secret(v, name))
 			json_array_append(seeds, address);
 

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "kubernetes/pod-network-config.h"
 #include "lib/base/cleanup.h"
@@ -18,9 +17,9 @@
 int condition_check_netd_ready(const json_t *status, const char *namespace, struct err *e)
 {
 	const json_t *cluster = json_object_get(status, "cluster");
-	const char *why = json_string_value(json_object_get(status, "why")) ?: "netd is not ready";
+	const char *why = json_text_or(status, "why", "netd is not ready");
 
-	if (json_is_true(json_object_get(status, "ready")))
+	if (json_flag(status, "ready"))
 		return 0;
 	if (json_object_get(cluster, "copy_of"))
 		return err_msg(e, EAGAIN,
@@ -28,7 +27,7 @@ int condition_check_netd_ready(const json_t *status, const char *namespace, stru
 			       "reboot it; it then joins by itself",
 			       why);
 	/* In these states, netd's reason names a heddle command. */
-	if (json_is_true(json_object_get(cluster, "draining")) ||
+	if (json_flag(cluster, "draining") ||
 	    json_is_false(json_object_get(cluster, "numbers_ready")))
 		return err_msg(
 			e, EAGAIN,
@@ -42,21 +41,19 @@ int condition_check_netd_ready(const json_t *status, const char *namespace, stru
 /* The agent passes no options, so only "encrypt = all" sets this one, and always to "true". */
 static bool is_encrypted(const json_t *network)
 {
-	return strcmp(json_text(json_object_get(network, "options"), "encrypted"), "true") == 0;
+	return json_text_is(json_object_get(network, "options"), "encrypted", "true");
 }
 
 int condition_check_network_joined(const json_t *status, const json_t *network,
 				   bool kernel_has_wireguard, struct err *e)
 {
 	const json_t *troubles = json_object_get(json_object_get(status, "networks"), "troubles");
-	const json_t *trouble;
-	size_t i;
 	int r;
 
-	if (strcmp(json_text(network, "state"), "served") == 0)
+	if (json_text_is(network, "state", "served"))
 		return 0;
-	json_array_foreach(troubles, i, trouble) {
-		if (strcmp(json_text(trouble, "network"), PODS_NETWORK) != 0)
+	JSON_EACH(trouble, troubles) {
+		if (!json_text_is(trouble, "network", PODS_NETWORK))
 			continue;
 		if (kernel_has_wireguard || !is_encrypted(network))
 			return err_msg(e, EAGAIN, "%s", json_text(trouble, "error"));
@@ -74,7 +71,7 @@ int condition_check_encryption(const json_t *network, const char *namespace, str
 {
 	int r;
 
-	if (!json_is_true(json_object_get(network, "refusedByEncryptAll")))
+	if (!json_flag(network, "refusedByEncryptAll"))
 		return 0;
 
 	r = err_msg(
@@ -95,10 +92,8 @@ int condition_check_encryption(const json_t *network, const char *namespace, str
 static char *join_strings(const json_t *array, const char *key, const char *separator)
 {
 	char *joined = xstrdup("");
-	const json_t *item;
-	size_t i;
 
-	json_array_foreach(array, i, item) {
+	JSON_EACH_AT(i, item, array) {
 		const char *text = key ? json_text(item, key) : json_string_value(item);
 		AUTO_FREE char *before = joined;
 
@@ -111,10 +106,8 @@ static char *join_strings(const json_t *array, const char *key, const char *sepa
 static bool has_subnet(const json_t *subnets, const char *cidr)
 {
 	struct ip_net wanted, net;
-	const json_t *item;
-	size_t i;
 
-	json_array_foreach(subnets, i, item)
+	JSON_EACH(item, subnets)
 		if (ip_net_parse(cidr, &wanted) == 0 &&
 		    ip_net_parse(json_text(item, "subnet"), &net) == 0 &&
 		    ip_net_same(&net, &wanted))
@@ -126,13 +119,12 @@ static bool has_subnet(const json_t *subnets, const char *cidr)
 static bool has_exactly_subnets(const json_t *subnets, const char *cidrs)
 {
 	AUTO_JSON json_t *params = NULL;
-	const json_t *wanted, *item;
-	size_t i;
+	const json_t *wanted;
 
 	if (pod_network_build_create_params(cidrs, &params, NULL) < 0)
 		return false;
 	wanted = json_object_get(params, "subnets");
-	json_array_foreach(wanted, i, item)
+	JSON_EACH(item, wanted)
 		if (!has_subnet(subnets, json_text(item, "subnet")))
 			return false;
 

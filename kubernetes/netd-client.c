@@ -13,6 +13,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 
@@ -57,14 +58,14 @@ static void parse_netd_response(struct netd_request *req)
 {
 	AUTO_JSON json_t *doc = json_loadb(req->text, req->len, 0, NULL);
 	json_t *error = json_object_get(doc, "error");
-	const char *msg = json_string_value(json_object_get(error, "msg"));
+	const char *msg = json_text_or(error, "msg", NULL);
 	struct err e = { 0 };
 
 	if (!doc) {
 		fail_netd_request(req, EPROTO);
 	} else if (error) {
 		err_msg(&e, EIO, "%s: %s", req->method, msg ? msg : "unspecified error");
-		e.cni_code = (int)json_integer_value(json_object_get(error, "code"));
+		e.cni_code = (int)json_int(error, "code");
 		complete_netd_request(req, -EIO, NULL, &e);
 	} else {
 		complete_netd_request(req, 0, json_object_get(doc, "result"), &e);

@@ -61,14 +61,13 @@ void node_to_legacy_member_name(const char *node, char ret[NODES_NAME_LEN])
 
 static const char *find_node_address_of_type(const json_t *node, const char *type, uint8_t family)
 {
-	const json_t *list = json_object_get(json_object_get(node, "status"), "addresses"), *entry;
+	const json_t *list = json_object_get(json_object_get(node, "status"), "addresses");
 	struct ip_addr ip;
-	size_t i;
 
-	json_array_foreach(list, i, entry) {
+	JSON_EACH(entry, list) {
 		const char *text = json_text(entry, "address");
 
-		if (strcmp(json_text(entry, "type"), type) == 0 && ip_parse(text, &ip) == 0 &&
+		if (json_text_is(entry, "type", type) && ip_parse(text, &ip) == 0 &&
 		    ip.family == family)
 			return text;
 	}
@@ -86,12 +85,11 @@ const char *nodes_find_address(const json_t *node, uint8_t family)
 /* Return: a Node's condition of this type, borrowed; NULL unless it is True. */
 static const json_t *find_true_condition(const json_t *node, const char *type)
 {
-	const json_t *list = json_object_get(json_object_get(node, "status"), "conditions"), *entry;
-	size_t i;
+	const json_t *list = json_object_get(json_object_get(node, "status"), "conditions");
 
-	json_array_foreach(list, i, entry)
-		if (strcmp(json_text(entry, "type"), type) == 0)
-			return strcmp(json_text(entry, "status"), "True") == 0 ? entry : NULL;
+	JSON_EACH(entry, list)
+		if (json_text_is(entry, "type", type))
+			return json_text_is(entry, "status", "True") ? entry : NULL;
 
 	return NULL;
 }
@@ -110,13 +108,13 @@ void nodes_get_unavailable_reason(const json_t *node, struct err *ret)
 
 bool nodes_member_name_belongs_to(const struct nodes *n, const char *member, const char *node)
 {
-	return strcmp(json_text(n->node_name_by_member, member), node) == 0;
+	return json_text_is(n->node_name_by_member, member, node);
 }
 
 static bool set_member_address(struct nodes *n, const char *member, const char *node,
 			       const char *address)
 {
-	bool same = strcmp(json_text(n->address_by_member, member), address) == 0;
+	bool same = json_text_is(n->address_by_member, member, address);
 
 	json_object_set_new(n->node_name_by_member, member, json_string(node));
 	if (!same)

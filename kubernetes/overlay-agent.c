@@ -244,16 +244,14 @@ static void on_secret_updated(void *ctx, json_t *object)
 	struct agent *a = ctx;
 	struct agent_secret *s = &a->secret;
 	AUTO_FREE char *founder = xstrdup(json_text(s->values, "founder"));
-	const char *key;
-	json_t *value;
 
 	clear_cached_secret(s);
 	s->values = json_object();
-	json_object_foreach(json_object_get(object, "data"), key, value)
+	JSON_EACH_MEMBER(key, value, json_object_get(object, "data"))
 		json_object_set_new(s->values, key, decode_base64_value(value));
 	s->resource_version =
 		xstrdup(json_text(json_object_get(object, "metadata"), "resourceVersion"));
-	if (strcmp(founder, json_text(s->values, "founder")) != 0)
+	if (!json_text_is(s->values, "founder", founder))
 		s->founder_changed_at = ev_time();
 	parse_cluster_key(a);
 	if (s->synced)
@@ -350,10 +348,8 @@ static void set_secret_member_entry(struct agent *a, const char *name, const cha
 {
 	AUTO_FREE char *entry = xasprintf("member.%s", name);
 	bool first = id && *id; /* only the current founder may write the first entry */
-	const char *key;
-	json_t *value;
 
-	json_object_foreach(a->secret.values, key, value)
+	JSON_EACH_MEMBER(key, value, a->secret.values)
 		first = first && !(strchr(key, '.') && json_string_length(value) > 0);
 	write_cluster_secret(a, "PATCH",
 			     json_pack("{s:{s:s*}, s:{s:o}}", "metadata", "resourceVersion",
@@ -574,12 +570,8 @@ static void explain_leftover_bridge(const struct agent *a, struct err *why)
 /* Whether this node refuses the pods' network because of a LAN or a local network. */
 static bool has_refusing_overlap(const struct agent *a)
 {
-	const json_t *lan;
-	size_t i;
-
-	json_array_foreach(json_object_get(a->pod_network, "lans"), i, lan)
-		if (strcmp(json_text(lan, "node"), a->own_member_name) == 0 &&
-		    json_is_true(json_object_get(lan, "refuses")))
+	JSON_EACH(lan, json_object_get(a->pod_network, "lans"))
+		if (json_text_is(lan, "node", a->own_member_name) && json_flag(lan, "refuses"))
 			return true;
 
 	return false;
@@ -702,7 +694,7 @@ static const char *const step_descriptions[] = {
 static void execute_bootstrap_step(struct agent *a, const struct plan *p,
 				   const struct bootstrap_view *v)
 {
-	const char *id = json_string_value(json_object_get(v->cluster_status, "id"));
+	const char *id = json_text_or(v->cluster_status, "id", NULL);
 	uint8_t seed[IDENTITY_SEED_LEN];
 
 	switch (p->step) {
@@ -822,8 +814,6 @@ static void run_next_bootstrap_step(struct agent *a)
 static void on_netd_network_list(void *ctx, int r, json_t *answer, const struct err *e)
 {
 	struct agent *a = ctx;
-	json_t *n;
-	size_t i;
 
 	a->has_request_in_flight = false;
 	if (r < 0) {
@@ -831,9 +821,8 @@ static void on_netd_network_list(void *ctx, int r, json_t *answer, const struct 
 		return;
 	}
 	json_decref(MOVE_PTR(a->pod_network));
-	json_array_foreach(json_object_get(answer, "networks"), i, n) {
-		if (strcmp(json_text(n, "name"), PODS_NETWORK) != 0 ||
-		    json_is_true(json_object_get(n, "removed")))
+	JSON_EACH(n, json_object_get(answer, "networks")) {
+		if (!json_text_is(n, "name", PODS_NETWORK) || json_flag(n, "removed"))
 			continue;
 		json_decref(a->pod_network);
 		a->pod_network = json_incref(n);
@@ -866,11 +855,11 @@ static void on_netd_status(void *ctx, int r, json_t *answer, const struct err *e
 	json_decref(a->netd_status);
 	a->netd_status = json_incref(answer);
 	/* A member keeps the name that it joined with. */
-	if (strcmp(json_text(cluster, "name"), a->legacy_name) == 0)
+	if (json_text_is(cluster, "name", a->legacy_name))
 		strcpy(a->own_member_name, a->legacy_name);
 	else
 		node_to_member_name(a->node->settings->node_name, a->own_member_name);
-	if (strcmp(json_text(cluster, "phase"), "up") == 0) {
+	if (json_text_is(cluster, "phase", "up")) {
 		call_netd(a, "node.list", NULL, REQUEST_S, on_netd_member_list);
 		return;
 	}

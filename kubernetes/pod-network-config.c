@@ -124,10 +124,9 @@ json_t *pod_network_overlay_conflist(void)
 
 json_t *pod_network_bridge_conflist(const char *bridge, int mtu, const json_t *ranges)
 {
-	json_t *sets = json_array(), *range;
-	size_t i;
+	json_t *sets = json_array();
 
-	json_array_foreach(ranges, i, range)
+	JSON_EACH(range, ranges)
 		json_array_append_new(sets, json_pack("[{s:O}]", "subnet", range));
 
 	/* Policies identify pods by address, so source address spoofing must be blocked. */
@@ -161,12 +160,9 @@ int replace_host_file(const char *dir, const char *name, const void *bytes, size
 /* The index of the agent's entry: 0, unless another program has put its own in front. */
 static size_t find_own_plugin(const json_t *plugins)
 {
-	const json_t *plugin;
-	size_t i;
-
-	json_array_foreach(plugins, i, plugin)
-		if (strcmp(json_text(plugin, "type"), "overlay") == 0 ||
-		    strcmp(json_text(plugin, "type"), PODS_BRIDGE) == 0)
+	JSON_EACH_AT(i, plugin, plugins)
+		if (json_text_is(plugin, "type", "overlay") ||
+		    json_text_is(plugin, "type", PODS_BRIDGE))
 			return i;
 
 	return 0;
@@ -175,13 +171,12 @@ static size_t find_own_plugin(const json_t *plugins)
 /* @found: may be NULL.  Return: @own with the other programs' keys and plugins; owned by the caller. */
 static json_t *merge_conflists(const json_t *own, json_t *found)
 {
-	json_t *merged = json_deep_copy(own), *plugins = json_object_get(found, "plugins"), *plugin;
+	json_t *merged = json_deep_copy(own), *plugins = json_object_get(found, "plugins");
 	const size_t own_index = find_own_plugin(plugins);
-	size_t i;
 
 	(void)json_object_update_missing(merged, found);
 	/* A runtime rejects the whole file for an entry without a type. */
-	json_array_foreach(plugins, i, plugin)
+	JSON_EACH_AT(i, plugin, plugins)
 		if (i != own_index && *json_text(plugin, "type"))
 			(void)json_array_append(json_object_get(merged, "plugins"), plugin);
 
@@ -247,7 +242,7 @@ static bool leads_to_pod_network(const json_t *plugin)
 	const char *type = json_text(plugin, "type");
 
 	if (strcmp(type, "overlay") == 0)
-		return strcmp(json_text(plugin, "network"), PODS_NETWORK) == 0;
+		return json_text_is(plugin, "network", PODS_NETWORK);
 
 	return strcmp(type, PODS_BRIDGE) == 0 || strcmp(type, "multus") == 0 ||
 	       strcmp(type, "multus-shim") == 0;
@@ -257,8 +252,6 @@ int pod_network_check_first_config(const char *dir, struct err *e)
 {
 	AUTO_FREE char *first = NULL, *path = NULL;
 	AUTO_JSON json_t *conf = NULL;
-	const json_t *plugin;
-	size_t i;
 
 	if (cni_find_first_config(dir, &first, NULL) < 0 || !first ||
 	    strcmp(first, CNI_PODS_FILE) >= 0)
@@ -268,7 +261,7 @@ int pod_network_check_first_config(const char *dir, struct err *e)
 	config_keys_normalize(conf);
 	if (leads_to_pod_network(conf))
 		return 0;
-	json_array_foreach(json_object_get(conf, "plugins"), i, plugin)
+	JSON_EACH(plugin, json_object_get(conf, "plugins"))
 		if (leads_to_pod_network(plugin))
 			return 0;
 

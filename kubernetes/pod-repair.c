@@ -56,11 +56,10 @@ struct pass {
 
 static int fail_if_record_has_mac(const char *, const json_t *record, void *mac_text)
 {
-	const json_t *result = json_object_get(json_object_get(record, POD_ADD), "result"), *iface;
-	size_t i;
+	const json_t *result = json_object_get(json_object_get(record, POD_ADD), "result");
 
-	json_array_foreach(json_object_get(result, "interfaces"), i, iface)
-		if (strcmp(json_text(iface, "mac"), mac_text) == 0)
+	JSON_EACH(iface, json_object_get(result, "interfaces"))
+		if (json_text_is(iface, "mac", mac_text))
 			return -EEXIST;
 
 	return 0;
@@ -133,12 +132,10 @@ static void survey_pod(struct pass *p, const json_t *record, const struct owner 
 	const struct nft_set *const sets[] = { RULESET_BOTH_FAMILIES(forwarded_ips) };
 	AUTO(owned_elements_clear) struct owned_elements admitted = { 0 };
 	char bridge[IFNAMSIZ] = "";
-	const json_t *text;
 	struct ip_addr ip;
-	size_t i;
 
 	(void)if_indextoname((unsigned int)veth->master, bridge);
-	json_array_foreach(json_object_get(record, "ips"), i, text) {
+	JSON_EACH(text, json_object_get(record, "ips")) {
 		if (ip_parse(json_string_value(text) ?: "", &ip) < 0)
 			continue;
 		p->has_family[ip.family == AF_INET6] = true;
@@ -192,8 +189,8 @@ static int lock_and_repair_pod(const char *id, const json_t *record, void *data)
 
 	if (lock == -ETIMEDOUT)
 		p->must_retry = true;
-	else if (strcmp(json_text(record, "network"), PODS_NETWORK) == 0 &&
-		 !del_marker_exists(id) && repair_pod(p, record, &e) < 0)
+	else if (json_text_is(record, "network", PODS_NETWORK) && !del_marker_exists(id) &&
+		 repair_pod(p, record, &e) < 0)
 		err_msg(&p->failure, EIO, "pod %s/%s: %s", json_text(record, "namespace"),
 			json_text(record, "name"), e.msg);
 

@@ -134,22 +134,20 @@ static struct pod_route *compute_pod_routes(const struct routes *routes, size_t 
 					    struct err *unrouted)
 {
 	struct pod_route *desired = xcalloc(2 * json_object_size(routes->nodes), sizeof(*desired));
-	json_t *node_info, *range, *address;
-	const char *name;
-	size_t n = 0, i, k;
+	size_t n = 0;
 
-	json_object_foreach(routes->nodes, name, node_info) {
+	JSON_EACH_MEMBER(name, node_info, routes->nodes) {
 		const bool own = strcmp(name, routes->node->settings->node_name) == 0;
 		const size_t max = n + 2;
 
-		json_array_foreach(json_object_get(node_info, "ranges"), i, range) {
+		JSON_EACH(range, json_object_get(node_info, "ranges")) {
 			struct pod_route entry = { 0 };
 			struct ip_addr ip;
 
 			if (n == max || !json_is_string(range) ||
 			    ip_net_parse(json_string_value(range), &entry.pod_cidr) < 0)
 				continue;
-			json_array_foreach(json_object_get(node_info, "addresses"), k, address)
+			JSON_EACH(address, json_object_get(node_info, "addresses"))
 				if (!own && !ip_is_set(&entry.next_hop) &&
 				    ip_parse(json_string_value(address), &ip) == 0 &&
 				    ip.family == entry.pod_cidr.addr.family)
@@ -502,8 +500,7 @@ static void leave_overlay_if_idle(void *ctx, int r, json_t *answer, const struct
 {
 	struct routes *routes = ctx;
 	const char *phase = json_text(json_object_get(answer, "cluster"), "phase");
-	const json_int_t pods = json_integer_value(
-		json_object_get(json_object_get(answer, "networks"), "endpoints"));
+	const json_int_t pods = json_int(json_object_get(answer, "networks"), "endpoints");
 
 	routes->netd_call_in_flight = false;
 	if (r < 0) {
@@ -531,11 +528,9 @@ static void leave_overlay_if_idle(void *ctx, int r, json_t *answer, const struct
 
 static bool subnet_is_in_pod_cidrs(const json_t *ranges, const struct ip_net *address)
 {
-	const json_t *range;
 	struct ip_net net;
-	size_t i;
 
-	json_array_foreach(ranges, i, range)
+	JSON_EACH(range, ranges)
 		if (json_is_string(range) && ip_net_parse(json_string_value(range), &net) == 0 &&
 		    ip_net_same(&net, address))
 			return true;
@@ -578,17 +573,15 @@ static int check_pod_address(void *ctx, const char *network, const struct ip_add
 {
 	const struct routes *routes = ctx;
 	const char *name = routes->node->settings->node_name;
-	const json_t *ranges = json_object_get(json_object_get(routes->nodes, name), "ranges"),
-		     *range;
+	const json_t *ranges = json_object_get(json_object_get(routes->nodes, name), "ranges");
 	char text[IP_STRLEN];
 	struct ip_net net;
-	size_t i;
 
 	if (strcmp(network, PODS_NETWORK) != 0)
 		return 0;
 	if (!routes->node_list_synced)
 		return -EINPROGRESS;
-	json_array_foreach(ranges, i, range)
+	JSON_EACH(range, ranges)
 		if (json_is_string(range) && ip_net_parse(json_string_value(range), &net) == 0 &&
 		    ip_net_contains(&net, ip))
 			return 0;

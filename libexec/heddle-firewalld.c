@@ -40,6 +40,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/helper-daemon.h"
+#include "lib/base/json.h"
 #include "lib/base/well-known-paths.h"
 
 #define NAME	       "org.fedoraproject.FirewallD1"
@@ -375,10 +376,9 @@ static json_t *convert_list(DBusMessageIter *member)
 static json_t *convert_dictionary(DBusMessageIter *entry)
 {
 	AUTO_JSON json_t *pairs = convert_list(entry);
-	json_t *object = json_object(), *pair;
-	size_t i;
+	json_t *object = json_object();
 
-	json_array_foreach(pairs, i, pair)
+	JSON_EACH(pair, pairs)
 		json_object_set(object, json_string_value(json_array_get(pair, 0)),
 				json_array_get(pair, 1));
 
@@ -444,10 +444,8 @@ static json_t *query_zones(DBusConnection *bus, char **wanted)
 	/* firewalld would log an error for each request that names a missing zone. */
 	AUTO_JSON json_t *names = query_as_json(bus, ZONE, "getZones", NULL);
 	AUTO_JSON json_t *zones = json_object();
-	json_t *name;
-	size_t i;
 
-	json_array_foreach(names, i, name) {
+	JSON_EACH(name, names) {
 		for (char **zone = wanted; *zone; zone++) {
 			if (strcmp(*zone, json_string_value(name) ?: "") != 0)
 				continue;
@@ -467,10 +465,8 @@ static json_t *query_policies(DBusConnection *bus)
 	/* getActivePolicies omits a policy until its zone has a source or an interface. */
 	AUTO_JSON json_t *names = query_as_json(bus, POLICY, "getPolicies", NULL);
 	AUTO_JSON json_t *policies = json_object();
-	json_t *item;
-	size_t i;
 
-	json_array_foreach(names, i, item) {
+	JSON_EACH(item, names) {
 		const char *name = json_string_value(item);
 
 		if (json_object_set_new(policies, name,
@@ -486,12 +482,10 @@ static json_t *query_ipsets(DBusConnection *bus, json_t *active)
 {
 	static const char prefix[] = "ipset:";
 	AUTO_JSON json_t *ipsets = json_object();
-	json_t *zone, *item = NULL, *entries;
-	const char *name;
-	size_t i;
+	json_t *entries;
 
-	json_object_foreach(active, name, zone) {
-		json_array_foreach(json_object_get(zone, "sources"), i, item) {
+	JSON_EACH_MEMBER(name, zone, active) {
+		JSON_EACH(item, json_object_get(zone, "sources")) {
 			const char *source = json_string_value(item) ?: "";
 
 			if (strncmp(source, prefix, strlen(prefix)) != 0)

@@ -14,6 +14,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/decimal.h"
+#include "lib/base/json.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/plugin-env.h"
@@ -264,7 +265,7 @@ static int call_dhcp_daemon(const struct cni_request *rq, const struct dhcp_conf
 	r = dhcp_rpc_receive(fd, &answer, e);
 	if (r < 0)
 		return r;
-	error = json_string_value(json_object_get(answer, "error"));
+	error = json_text_or(answer, "error", NULL);
 	if (error)
 		return err_msg(e, EIO, "%s", error);
 	if (ret)

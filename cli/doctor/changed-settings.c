@@ -20,10 +20,7 @@
 
 static void report_rows(struct doctor *d, const json_t *rows, bool is_left_unrepaired)
 {
-	const json_t *row;
-	size_t i;
-
-	json_array_foreach(rows, i, row) {
+	JSON_EACH(row, rows) {
 		const bool is_harmful = !json_object_get(row, "harmless");
 		const char *container = json_text(row, "container");
 		const char *ifname = json_text(row, "interface");

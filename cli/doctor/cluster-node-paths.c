@@ -8,11 +8,9 @@
 int doctor_check_node_paths(struct doctor *d, struct err *)
 {
 	struct path_view v;
-	const json_t *node;
-	size_t i;
 
 	if (node_paths_load(d->host_conf, &v))
-		json_array_foreach(json_object_get(v.paths, "nodes"), i, node) {
+		JSON_EACH(node, json_object_get(v.paths, "nodes")) {
 			struct why fault = { .host_conf = d->host_conf };
 
 			if (diagnose_indirect_path(&v, node, &fault))

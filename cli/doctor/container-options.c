@@ -53,13 +53,12 @@ static bool has_interface(const struct engine_container *container, const char *
 static void check_endpoint(struct doctor *d, const struct engine_container *container,
 			   const struct engine_endpoint *endpoint)
 {
-	json_t *options = endpoint->driver_options, *item;
+	json_t *options = endpoint->driver_options;
 	const struct network *net = find_network(d, endpoint);
-	const char *key;
 
 	if (!net)
 		return;
-	json_object_foreach(options, key, item) {
+	JSON_EACH_MEMBER(key, item, options) {
 		const char *value = json_text(options, key);
 
 		if (strcmp(key, DOCKER_OPTION_IFNAME) == 0) {

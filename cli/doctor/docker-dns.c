@@ -91,11 +91,9 @@ static void check_server(struct doctor *d, const struct engine_container *contai
 static void check_servers(struct doctor *d, const struct engine_container *container,
 			  const json_t *servers)
 {
-	const json_t *server;
 	struct ip_addr ip;
-	size_t i;
 
-	json_array_foreach(servers, i, server)
+	JSON_EACH(server, servers)
 		if (ip_parse(json_string_value(server) ?: "", &ip) == 0 && !ip_is_loopback(&ip))
 			check_server(d, container, &ip);
 	if (inherited_dns_find_path(container->sandbox_key, &ip) == INHERITED_DNS_DIRECT)
@@ -146,7 +144,7 @@ static void check_service_name(struct doctor *d, const struct engine_container *
 	AUTO(engine_container_freep) struct engine_container *container = NULL;
 
 	/* Containers of `compose run` never have the name. */
-	if (strcmp(json_text(labels, COMPOSE "oneoff"), "False") != 0)
+	if (!json_text_is(labels, COMPOSE "oneoff", "False"))
 		return;
 	container = doctor_inspect_docker_container(d, listed->id);
 	engine_endpoint_foreach(container, endpoint) {
@@ -155,13 +153,10 @@ static void check_service_name(struct doctor *d, const struct engine_container *
 		const char *project = net ? network_pairs_get(&net->labels, COMPOSE "project")
 					  : NULL;
 		bool has_name = strcmp(container->name, service) == 0;
-		const json_t *alias;
-		size_t i;
 
-		json_array_foreach(endpoint->aliases, i, alias)
+		JSON_EACH(alias, endpoint->aliases)
 			has_name |= strcmp(json_string_value(alias) ?: "", service) == 0;
-		if (!has_name && project &&
-		    strcmp(project, json_text(labels, COMPOSE "project")) == 0)
+		if (!has_name && project && json_text_is(labels, COMPOSE "project", project))
 			doctor_report(d, CAUSE_COMPOSE_NAME_LOST, container->name, network,
 				      service);
 	}

@@ -42,10 +42,7 @@ static void doctor_clear(struct doctor *d)
 /* A fix is not wrapped, so that it can be copied. */
 void doctor_print_findings(const json_t *findings)
 {
-	const json_t *finding;
-	size_t i;
-
-	json_array_foreach(findings, i, finding) {
+	JSON_EACH(finding, findings) {
 		const char *fix = json_text(finding, "fix");
 		AUTO_FREE char *text = xasprintf("%-7s  %s: %s", json_text(finding, "severity"),
 						 json_text(finding, "check"),

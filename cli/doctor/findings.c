@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* findings - record what the checks find; see doctor.h */
-#include <string.h>
 
 #include "cli/doctor/doctor.h"
 #include "host/why/compose-fix.h"
@@ -12,14 +11,13 @@
 
 bool doctor_has_error(const struct doctor *d, const char *const *names)
 {
-	const json_t *finding;
-	size_t i, k;
+	size_t k;
 
-	json_array_foreach(d->findings, i, finding) {
-		if (strcmp(json_text(finding, "severity"), "error") != 0)
+	JSON_EACH(finding, d->findings) {
+		if (!json_text_is(finding, "severity", "error"))
 			continue;
 		for (k = 0; names && names[k]; k++)
-			if (strcmp(json_text(finding, "check"), names[k]) == 0)
+			if (json_text_is(finding, "check", names[k]))
 				return true;
 		if (!names)
 			return true;
@@ -31,7 +29,7 @@ bool doctor_has_error(const struct doctor *d, const char *const *names)
 bool doctor_has_only_notes(const struct doctor *d, size_t first)
 {
 	for (size_t i = first; i < json_array_size(d->findings); i++)
-		if (strcmp(json_text(json_array_get(d->findings, i), "severity"), "note") != 0)
+		if (!json_text_is(json_array_get(d->findings, i), "severity", "note"))
 			return false;
 
 	return true;
@@ -43,10 +41,9 @@ static void add_finding(struct doctor *d, const char *check, const char *severit
 	AUTO_JSON json_t *message = escape_to_json_string(text);
 	AUTO_JSON json_t *safe_fix = escape_to_json_string(fix_get_safe_text(fix));
 	json_t *finding;
-	size_t i;
 
-	json_array_foreach(d->findings, i, finding)
-		if (json_equal(json_object_get(finding, "finding"), message))
+	JSON_EACH(earlier, d->findings)
+		if (json_equal(json_object_get(earlier, "finding"), message))
 			return;
 	if (d->demotes_findings_to_notes)
 		severity = "note";
@@ -73,10 +70,7 @@ void doctor_report_cause_with_fix(struct doctor *d, struct fix_traits traits, en
 
 void doctor_remove_interruptions(const json_t *findings)
 {
-	json_t *finding;
-	size_t i;
-
-	json_array_foreach(findings, i, finding)
+	JSON_EACH(finding, findings)
 		interruption_set_in_json(finding, INTERRUPTION_UNSET);
 }
 

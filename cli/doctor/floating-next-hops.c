@@ -28,11 +28,9 @@ struct next_hop_search {
 
 static bool is_exempt(const json_t *exemptions, const struct ip_net *subnet)
 {
-	const json_t *entry;
 	struct ip_net exempt;
-	size_t i;
 
-	json_array_foreach(exemptions, i, entry)
+	JSON_EACH(entry, exemptions)
 		if (ip_net_parse(json_text(entry, "cidr"), &exempt) == 0 &&
 		    exempt.len <= subnet->len && ip_net_contains(&exempt, &subnet->addr))
 			return true;

@@ -7,6 +7,7 @@
 #include "cli/doctor/doctor.h"
 #include "host/why/blame-rule.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/coexist/foreign-rules.h"
 #include "lib/firewall/nft/nft-trace.h"
@@ -146,8 +147,6 @@ int doctor_check_foreign_rules(struct doctor *d, struct err *e)
 	struct foreign_rules all = { 0 };
 	/* A program repeats its rule in many chains, which get one note: {RULE: CHAINS} */
 	AUTO_JSON json_t *harmless = json_object();
-	const json_t *chains;
-	const char *key;
 	int r = 0;
 
 	if (d->nft)
@@ -158,7 +157,7 @@ int doctor_check_foreign_rules(struct doctor *d, struct err *e)
 		bool is_expected = strcmp(rule->iifname, NETBIRD_IFNAME) == 0;
 		AUTO_FREE char *text = describe_rule(rule),
 			       *bypassed = format_lifted(d->nft, rule, chain_path, &is_expected);
-		const char *others = json_string_value(json_object_get(harmless, text));
+		const char *others = json_text_or(harmless, text, NULL);
 		AUTO_FREE char *chain_paths =
 			xasprintf("%s%s%s", others ?: "", others ? ", " : "", chain_path);
 
@@ -170,7 +169,7 @@ int doctor_check_foreign_rules(struct doctor *d, struct err *e)
 			json_object_set_new_nocheck(harmless, text,
 						    json_string_nocheck(chain_paths));
 	}
-	json_object_foreach(harmless, key, chains)
+	JSON_EACH_MEMBER(key, chains, harmless)
 		doctor_report(d, CAUSE_FOREIGN_RULE, key, json_string_value(chains));
 	free(all.list);
 

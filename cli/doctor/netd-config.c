@@ -9,17 +9,15 @@
 void doctor_report_netd_config_changes(struct doctor *d, const json_t *result)
 {
 	const char *file = json_text(result, "file");
-	const char *missing = json_is_true(json_object_get(result, "missing"))
+	const char *missing = json_flag(result, "missing")
 				      ? ". The file does not exist, which selects the defaults"
 				      : "";
 	bool is_reloadable = true;
-	const json_t *change, *entry;
 	char keys[512] = "";
-	size_t i;
 
-	json_array_foreach(json_object_get(result, "changes"), i, change) {
+	JSON_EACH(change, json_object_get(result, "changes")) {
 		text_append(keys, sizeof(keys), ", ", "%s", json_text(change, "key"));
-		is_reloadable &= json_is_true(json_object_get(change, "reloadable"));
+		is_reloadable &= json_flag(change, "reloadable");
 	}
 	if (*json_text(result, "error"))
 		doctor_report(d, CAUSE_NETD_CONF_UNUSABLE, json_text(result, "error"));
@@ -27,7 +25,7 @@ void doctor_report_netd_config_changes(struct doctor *d, const json_t *result)
 		doctor_report(d, CAUSE_NETD_CONF_NEEDS_RELOAD, file, keys, missing);
 	else if (*keys)
 		doctor_report(d, CAUSE_NETD_CONF_NEEDS_RESTART, file, keys, missing);
-	json_array_foreach(json_object_get(result, "unknownNetworks"), i, entry)
+	JSON_EACH(entry, json_object_get(result, "unknownNetworks"))
 		doctor_report(d, CAUSE_NETD_CONF_UNKNOWN_NETWORK, json_text(entry, "key"),
 			      json_text(entry, "name"), file);
 }

@@ -252,12 +252,10 @@ int doctor_check_plugins(struct doctor *d, struct err *)
 
 	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
-		const json_t *plugin;
-		size_t j;
 
 		if (!net->conflist_path && !inventory_find_live_endpoint(&d->inventory, net->name))
 			continue;
-		json_array_foreach(json_object_get(net->conflist, "plugins"), j, plugin) {
+		JSON_EACH(plugin, json_object_get(net->conflist, "plugins")) {
 			const json_t *ipam = json_object_get(plugin, "ipam");
 
 			/* The upstream plugins also treat this as "no addresses". */
@@ -278,12 +276,11 @@ int doctor_check_plugins(struct doctor *d, struct err *)
 /* The conflist as CNI 1.1, reduced to heddle's plugins that answer STATUS without netd. */
 static json_t *build_status_conflist(const struct doctor *d, const struct network *net)
 {
-	json_t *conf = json_copy(net->conflist), *own_plugins = json_array(), *plugin;
+	json_t *conf = json_copy(net->conflist), *own_plugins = json_array();
 	char path[PATH_MAX];
-	size_t i;
 
-	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin)
-		if (strcmp(json_text(plugin, "type"), "overlay") != 0 &&
+	JSON_EACH(plugin, json_object_get(net->conflist, "plugins"))
+		if (!json_text_is(plugin, "type", "overlay") &&
 		    exec_find_plugin(d->host_conf->plugin_path, json_text(plugin, "type"), path) ==
 			    0 &&
 		    plugin_is_heddle(path))
@@ -326,16 +323,15 @@ static bool is_equivalent_config_checked(const struct network *net, const json_t
 /* Counting leases would restore the deleted ones, and doctor is to report them and change nothing. */
 static bool network_lacks_leases(const struct doctor *d, const struct network *net)
 {
-	size_t n, k;
+	size_t n;
 	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(&d->inventory, net->name, &n);
-	const json_t *resource;
 
 	for (size_t i = 0; i < n; i++) {
 		size_t leases = 0;
 
-		json_array_foreach(endpoints[i]->host_resources, k, resource)
-			leases += strcmp(json_text(resource, "kind"), "lease") == 0;
+		JSON_EACH(resource, endpoints[i]->host_resources)
+			leases += json_text_is(resource, "kind", "lease");
 		if (endpoints[i]->state == INVENTORY_ALIVE && endpoints[i]->cache_entry &&
 		    leases < endpoints[i]->n_ips)
 			return true;
@@ -414,11 +410,9 @@ static char *describe_attachment(const struct inventory_endpoint *ep)
 int doctor_check_stale_resources(struct doctor *d, struct err *e)
 {
 	AUTO_JSON json_t *stale = json_array(), *kept = json_array();
-	const json_t *resource;
-	size_t i;
 	int r;
 
-	for (i = 0; i < d->inventory.n_endpoints; i++) {
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
 		AUTO_FREE char *attachment = NULL;
 
@@ -430,12 +424,12 @@ int doctor_check_stale_resources(struct doctor *d, struct err *e)
 			      attachment, ep->state_reason);
 	}
 	r = gc_find_stale_host_state(d->host_conf, &d->store, stale, kept, e);
-	json_array_foreach(stale, i, resource)
+	JSON_EACH(resource, stale)
 		doctor_report(d, CAUSE_LEFT_OVER, "heddle gc", json_text(resource, "kind"),
 			      json_text(resource, "name"),
 			      *json_text(resource, "why") ? json_text(resource, "why")
 							  : "its network is gone");
-	json_array_foreach(kept, i, resource)
+	JSON_EACH(resource, kept)
 		doctor_report(d, CAUSE_LEFT_OVER, "ip -details link", json_text(resource, "kind"),
 			      json_text(resource, "name"), json_text(resource, "why"));
 
@@ -453,7 +447,7 @@ static void check_machine_id(struct doctor *d)
 	for (const struct network *net = d->store.networks;
 	     net < d->store.networks + d->store.n_networks; net++)
 		if (net->conflist_path &&
-		    strcmp(json_text(network_get_ipam_config(net), "type"), "host-local") == 0)
+		    json_text_is(network_get_ipam_config(net), "type", "host-local"))
 			doctor_report(d, CAUSE_NO_MACHINE_ID);
 }
 
@@ -463,9 +457,7 @@ int doctor_check_leases(struct doctor *d, struct err *)
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
 		const struct network *net = store_network_by_name(&d->store, ep->network);
-		const json_t *resource;
 		struct ip_addr ip;
-		size_t j;
 
 		if (cache_rebuild_is_needed(ep) &&
 		    !cache_rebuild_is_behind_multus(&d->inventory, ep))
@@ -479,8 +471,8 @@ int doctor_check_leases(struct doctor *d, struct err *)
 		    !json_object_get(ep->cache_entry->add_conflist, "heddle"))
 			continue;
 		/* A network may be recreated with another subnet while it has containers. */
-		json_array_foreach(ep->host_resources, j, resource)
-			if (strcmp(json_text(resource, "kind"), "lease") == 0 &&
+		JSON_EACH(resource, ep->host_resources)
+			if (json_text_is(resource, "kind", "lease") &&
 			    ip_parse(json_text(resource, "name"), &ip) == 0 &&
 			    !network_find_subnet(net, &ip))
 				doctor_report(d, CAUSE_LEASE_OUTSIDE, ep->container_id, ep->ifname,

@@ -42,10 +42,9 @@ static const struct network *find_linked_network(const struct doctor *d, const c
 static void check_docker_entry_options(struct doctor *d, const struct engine_network *entry)
 {
 	const struct network *net = find_linked_network(d, entry->id);
-	json_t *options = entry->options, *value;
+	json_t *options = entry->options;
 	const struct network *affected;
 	char ignored[512] = "";
-	const char *key;
 
 	if (!net)
 		return;
@@ -56,7 +55,7 @@ static void check_docker_entry_options(struct doctor *d, const struct engine_net
 	/* A mirror's options are heddle's own copy.  The creator's differ only after an update. */
 	if (entry->has_mirror_label || strcmp(entry->id, ownership_get_docker_id(net)) == 0)
 		options = NULL;
-	json_object_foreach(options, key, value)
+	JSON_EACH_MEMBER(key, value, options)
 		if (docker_option_check_applied(net, key, json_text(options, key), NULL) < 0)
 			text_append(ignored, sizeof(ignored), ", ", "%s=%s", key,
 				    json_text(options, key));
@@ -67,12 +66,9 @@ static void check_docker_entry_options(struct doctor *d, const struct engine_net
 /* heddle's IPAM driver accepts any option, as Docker's does. */
 static void check_ipam_options(struct doctor *d, const struct engine_network *entry)
 {
-	const json_t *value;
-	const char *key;
-
 	if (!driver_has_heddle_in_name(entry->ipam_driver_kind))
 		return;
-	json_object_foreach(entry->ipam_options, key, value)
+	JSON_EACH_MEMBER(key, value, entry->ipam_options)
 		if (strcmp(key, "network") != 0)
 			doctor_report(d, CAUSE_IPAM_OPTION_IGNORED, entry->name, key);
 }
@@ -134,7 +130,7 @@ static bool is_restricted_throughout(const struct network *net)
 	const json_t *bridge = conflist_find_plugin(net->conflist, "bridge");
 
 	return firewall_conf_parse_builtin(bridge).has_firewall_config &&
-	       strcmp(json_text(json_object_get(bridge, "ipam"), "type"), "dhcp") != 0;
+	       !json_text_is(json_object_get(bridge, "ipam"), "type", "dhcp");
 }
 
 static void check_limits_on_lan_bridge(struct doctor *d, const struct network *net)
@@ -156,12 +152,10 @@ static void check_limits_on_lan_bridge(struct doctor *d, const struct network *n
 static void check_misspelled_keys(struct doctor *d, const struct network *net)
 {
 	AUTO_JSON json_t *misspelled = json_object();
-	const json_t *known;
-	const char *key;
 
 	if (net->conflist_path)
 		config_keys_find_misspelled(net->conflist, misspelled);
-	json_object_foreach(misspelled, key, known)
+	JSON_EACH_MEMBER(key, known, misspelled)
 		doctor_report(d, CAUSE_KEY_MISSPELLED, key, net->name, json_string_value(known),
 			      net->conflist_path);
 }
@@ -218,10 +212,8 @@ static void list_fixed_addresses_at_risk(const struct doctor *d,
 static void check_duplicate_macs(struct doctor *d, const struct network *net)
 {
 	AUTO_JSON json_t *duplicates = inventory_find_duplicate_macs(&d->inventory, net->name);
-	const json_t *names;
-	const char *mac;
 
-	json_object_foreach(duplicates, mac, names)
+	JSON_EACH_MEMBER(mac, names, duplicates)
 		doctor_report(d, CAUSE_MAC_TWICE, json_string_value(json_array_get(names, 0)),
 			      json_string_value(json_array_get(names, 1)), mac, net->name);
 }

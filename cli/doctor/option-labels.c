@@ -35,10 +35,9 @@ static bool has_same_items(const char *a, const char *b)
 static bool has_docker_option(const struct engine_network *entry, const struct network *net,
 			      const char *option, const char *value)
 {
-	json_t *options = entry->options, *given;
-	const char *key;
+	json_t *options = entry->options;
 
-	json_object_foreach(options, key, given)
+	JSON_EACH_MEMBER(key, given, options)
 		if ((strcmp(key, option) == 0 || driver_option_is_alias(net, key, option)) &&
 		    has_same_items(json_text(options, key), value))
 			return true;
@@ -67,13 +66,12 @@ static void check_docker_label(struct doctor *d, const struct engine_network *en
 void option_labels_check_docker_entry(struct doctor *d, const struct engine_network *entry,
 				      const struct network *net)
 {
-	json_t *labels = entry->labels, *value;
-	const char *label;
+	json_t *labels = entry->labels;
 
 	/* A mirror repeats its network's labels.  A config-only network hands them on. */
 	if (entry->has_mirror_label || entry->is_config_only)
 		return;
-	json_object_foreach(labels, label, value) {
+	JSON_EACH_MEMBER(label, value, labels) {
 		const char *option = option_label_get_option(label);
 
 		if (option && net)

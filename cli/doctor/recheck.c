@@ -92,7 +92,7 @@ static int get_needed_runs(const struct doctor *d, size_t first)
 
 static json_int_t get_count(const json_t *counts, const json_t *finding)
 {
-	return json_integer_value(json_object_get(counts, json_text(finding, "finding")));
+	return json_int(counts, json_text(finding, "finding"));
 }
 
 /* Add the findings from the index @first on to @counts, whose keys are their texts. */

@@ -33,27 +33,22 @@ static json_t *parse_units(char *text)
 	return units;
 }
 
-static bool has_value(const json_t *unit, const char *property, const char *value)
-{
-	return strcmp(json_text(unit, property), value) == 0;
-}
-
 static bool is_stopped(const json_t *unit)
 {
-	return has_value(unit, "Job", "") && (has_value(unit, "ActiveState", "inactive") ||
-					      has_value(unit, "ActiveState", "failed"));
+	return json_text_is(unit, "Job", "") && (json_text_is(unit, "ActiveState", "inactive") ||
+						 json_text_is(unit, "ActiveState", "failed"));
 }
 
 static bool is_expected_to_run(const json_t *unit, const json_t *units)
 {
 	const json_t *trigger = json_object_get(units, json_text(unit, "TriggeredBy"));
 	const bool awaits_first_call = trigger && !is_stopped(trigger) &&
-				       has_value(unit, "InactiveExitTimestampMonotonic", "0");
-	const bool has_unmet_condition = has_value(unit, "ConditionResult", "no") &&
-					 !has_value(unit, "ConditionTimestampMonotonic", "0");
+				       json_text_is(unit, "InactiveExitTimestampMonotonic", "0");
+	const bool has_unmet_condition = json_text_is(unit, "ConditionResult", "no") &&
+					 !json_text_is(unit, "ConditionTimestampMonotonic", "0");
 
 	/* No target wants heddle-docker-sync, which runs only with Docker. */
-	return has_value(unit, "UnitFileState", "enabled") &&
+	return json_text_is(unit, "UnitFileState", "enabled") &&
 	       strstr(json_text(unit, "WantedBy"), ".target") && !awaits_first_call &&
 	       !has_unmet_condition;
 }
@@ -66,14 +61,12 @@ int doctor_check_stopped_units(struct doctor *d, struct err *)
 	const char *const argv[] = { "systemctl", "show", "--all", properties, "heddle-*", NULL };
 	AUTO_FREE char *text = NULL;
 	AUTO_JSON json_t *units = NULL;
-	const json_t *unit;
-	const char *name;
 
 	/* A container with the host's /run, or a user without D-Bus, cannot ask systemd.  That is no fault. */
 	if (access(SYSTEMD_BOOTED_DIR, F_OK) == 0)
 		text = subprocess_get_output(argv, SYSTEMCTL_TIMEOUT_S);
 	units = parse_units(text);
-	json_object_foreach(units, name, unit) {
+	JSON_EACH_MEMBER(name, unit, units) {
 		/* A service starts its socket too.  The socket alone would renew no DHCP lease. */
 		const char *to_start = strstr(name, ".socket") ? json_text(unit, "Triggers") : name;
 

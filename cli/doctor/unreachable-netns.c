@@ -24,8 +24,7 @@ static bool has_port_rules(const struct doctor *d, const struct inventory_endpoi
 
 	owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
 
-	return dnat_has_ports_of_add(d->nft, &p) ||
-	       strcmp(json_text(portmap, "backend"), "iptables") == 0 ||
+	return dnat_has_ports_of_add(d->nft, &p) || json_text_is(portmap, "backend", "iptables") ||
 	       dnat_has_iptables_chain(d->nft, FIREWALL_DEL, &p);
 }
 

@@ -19,6 +19,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/text.h"
@@ -68,15 +69,13 @@ static int incus_api_request(const char *client, const char *method, const char 
 static int incus_get_profile(const char *client, json_t **ret, struct err *e)
 {
 	AUTO_JSON json_t *profiles = NULL;
-	json_t *profile;
-	size_t i;
 	int r = incus_api_request(client, "GET", PROFILES "?recursion=1", NULL, &profiles, e);
 
 	if (r < 0)
 		return r;
 	*ret = NULL;
-	json_array_foreach(profiles, i, profile) {
-		const char *name = json_string_value(json_object_get(profile, "name"));
+	JSON_EACH(profile, profiles) {
+		const char *name = json_text_or(profile, "name", NULL);
 
 		if (name && strcmp(name, NAME) == 0)
 			*ret = json_incref(profile);
@@ -99,7 +98,7 @@ static int incus_read_raw_lxc(const char *client, char **ret, struct err *e)
 
 	if (r < 0)
 		return r;
-	text = json_string_value(json_object_get(json_object_get(profile, "config"), KEY));
+	text = json_text_or(json_object_get(profile, "config"), KEY, NULL);
 	*ret = text ? xstrdup(text) : NULL;
 
 	return 0;

@@ -27,6 +27,7 @@
 #include "cli/print/subcommand-args.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
@@ -119,7 +120,7 @@ static int convert_netavark_to_conflist(const struct host_conf *host_conf, const
 	if (r < 0)
 		return r;
 	doc = conf.doc;
-	driver = json_string_value(json_object_get(doc, "driver"));
+	driver = json_text_or(doc, "driver", NULL);
 	if (!driver || strcmp(driver, "bridge") != 0)
 		return 0;
 	json_object_set_new(doc, "driver", json_string(NETAVARK_DRIVER));
@@ -128,7 +129,7 @@ static int convert_netavark_to_conflist(const struct host_conf *host_conf, const
 		options = json_object();
 		json_object_set_new(doc, "options", options);
 	}
-	if (json_is_true(json_object_get(doc, "dns_enabled")))
+	if (json_flag(doc, "dns_enabled"))
 		json_object_set_new(options, "dns", json_string("true"));
 	/* netavark does not isolate networks by default, but heddle does. */
 	if (!json_object_get(options, "isolate"))

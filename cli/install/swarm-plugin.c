@@ -15,6 +15,7 @@
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/docker/dockerd-client.h"
@@ -112,7 +113,7 @@ static int swarm_plugin_get_state(const char *program, struct install_swarm *s, 
 		return r;
 	snprintf(path, sizeof(path), "%s/config.json", s->dir);
 	config = json_load_file(path, 0, NULL);
-	description = json_string_value(json_object_get(config, "description"));
+	description = json_text_or(config, "description", NULL);
 	if (!description) {
 		r = err_msg(e, EINVAL, "%s has no description", path);
 		return err_advise(e, r, ": ", "reinstall heddle's Docker plugin files");

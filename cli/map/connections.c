@@ -103,17 +103,14 @@ unsigned int published_port_target(const char *text, const char *address, unsign
 static void resolve_published_port(const struct connection_scan *scan, char server[IP_STRLEN],
 				   unsigned int *port)
 {
-	const json_t *row, *text, *address;
-	size_t i, k, m;
-
 	if (!json_object_get(scan->host_ips, server))
 		return;
-	json_array_foreach(scan->container_rows, i, row)
-		json_array_foreach(json_object_get(row, "Ports"), k, text) {
+	JSON_EACH(row, scan->container_rows)
+		JSON_EACH(text, json_object_get(row, "Ports")) {
 			const unsigned int target_port =
 				published_port_target(json_string_value(text), server, *port);
 
-			json_array_foreach(json_object_get(row, "Addresses"), m, address) {
+			JSON_EACH(address, json_object_get(row, "Addresses")) {
 				const char *ip = json_string_value(address);
 
 				if (target_port == 0 || !strchr(ip, ':') != !strchr(server, ':'))
@@ -136,13 +133,11 @@ static void add_checked_tasks(struct connection_scan *scan, const char *id, json
 {
 	AUTO_JSON json_t *service = NULL;
 	char key[CONNECTION_KEY_SIZE];
-	const json_t *task, *ip;
-	size_t i, k;
 
 	(void)netd_request_send(scan->host_conf, "service.inspect", json_pack("{s:s}", "name", id),
 				NETD_REQUEST_MS, &service, NULL);
-	json_array_foreach(json_object_get(service, "tasks"), i, task)
-		json_array_foreach(json_object_get(task, "ips"), k, ip) {
+	JSON_EACH(task, json_object_get(service, "tasks"))
+		JSON_EACH(ip, json_object_get(task, "ips")) {
 			const char *text = json_string_value(ip) ?: "";
 
 			snprintf(key, sizeof(key), "%.*s %u", (int)strcspn(text, "/"), text,
@@ -154,13 +149,12 @@ static void add_checked_tasks(struct connection_scan *scan, const char *id, json
 static void load_checked_tasks(struct connection_scan *scan)
 {
 	AUTO_JSON json_t *list = NULL;
-	const json_t *service, *port;
-	size_t i;
+	const json_t *port;
 
 	scan->health_targets = json_object();
 	(void)netd_request_send(scan->host_conf, "service.list", json_object(), NETD_REQUEST_MS,
 				&list, NULL);
-	json_array_foreach(json_object_get(list, "services"), i, service) {
+	JSON_EACH(service, json_object_get(list, "services")) {
 		port = json_object_get(json_object_get(service, "health"), "port");
 		if (port)
 			add_checked_tasks(scan, json_text(service, "id"), json_integer_value(port));
@@ -296,7 +290,7 @@ static bool dump_netns_sockets(struct connection_scan *scan, const char *netns)
 
 static bool is_in_selected_networks(const json_t *row, char *const *networks, int n)
 {
-	const char *network = json_string_value(json_object_get(row, "Network"));
+	const char *network = json_text_or(row, "Network", NULL);
 	int i = 0;
 
 	while (i < n && strcmp(networks[i], network) != 0)
@@ -308,11 +302,10 @@ static bool is_in_selected_networks(const json_t *row, char *const *networks, in
 /* The addresses of the containers in @networks. */
 static json_t *collect_container_addresses(const json_t *rows, char *const *networks, int n)
 {
-	json_t *ips = json_object(), *row, *address;
-	size_t i, k;
+	json_t *ips = json_object();
 
-	json_array_foreach(rows, i, row)
-		json_array_foreach(json_object_get(row, "Addresses"), k, address) {
+	JSON_EACH(row, rows)
+		JSON_EACH(address, json_object_get(row, "Addresses")) {
 			const char *ip = json_string_value(address);
 
 			if (is_in_selected_networks(row, networks, n))
@@ -362,12 +355,10 @@ json_t *connections_list(const struct host_conf *host_conf, const json_t *rows,
 					.container_ips =
 						collect_container_addresses(rows, networks, n),
 					.container_rows = rows };
-	json_t *row, *value, *addresses = json_array();
-	const char *key;
-	size_t i;
+	json_t *addresses = json_array();
 
-	json_array_foreach(rows, i, row) {
-		const char *netns = json_string_value(json_object_get(row, "NetNS"));
+	JSON_EACH(row, rows) {
+		const char *netns = json_text_or(row, "NetNS", NULL);
 		struct stat st = { 0 };
 		char inode[24];
 
@@ -390,11 +381,11 @@ json_t *connections_list(const struct host_conf *host_conf, const json_t *rows,
 		}
 		(void)json_object_set(row, "Listens", scan.listeners);
 	}
-	json_object_foreach(scan.counters, key, value)
+	JSON_EACH_MEMBER(key, value, scan.counters)
 		if (json_integer_value(json_array_get(value, 0)) > 0 ||
 		    json_integer_value(json_array_get(value, 4)) < JUST_ENDED_MS)
 			(void)json_object_del(scan.handshakes, key);
-	json_object_foreach(scan.host_ips, key, value)
+	JSON_EACH_MEMBER(key, value, scan.host_ips)
 		(void)json_array_append_new(addresses, json_string(key));
 
 	return json_pack("{s:O, s:O, s:o}", "links", scan.counters, "handshakes", scan.handshakes,

@@ -17,6 +17,7 @@
 #include "host/why/engine-networks.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
+#include "lib/base/json.h"
 #include "lib/docker/dockerd-client.h"
 
 #define MAX_AGE_S 30
@@ -85,13 +86,12 @@ static json_t *read_cache(void)
 
 static bool has_stamp(const json_t *cached, json_int_t stamp)
 {
-	return json_integer_value(json_object_get(cached, "stamp")) == stamp;
+	return json_int(cached, "stamp") == stamp;
 }
 
 static bool is_fresh(const json_t *cached, json_int_t stamp)
 {
-	return has_stamp(cached, stamp) &&
-	       seconds_since_boot() < json_integer_value(json_object_get(cached, "expires"));
+	return has_stamp(cached, stamp) && seconds_since_boot() < json_int(cached, "expires");
 }
 
 /* Asks the engines.  Only root gets the crashes, which are of all users' containers on any network. */

@@ -15,6 +15,7 @@
 #include "host/why/probe.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/lists/allow-log.h"
 #include "lib/names/dns-wire.h"
@@ -57,8 +58,7 @@ static void format_key(const struct ip_addr *client, const struct ip_addr *serve
 static bool take_room(struct watch *w, const struct ip_addr *client)
 {
 	char text[IP_STRLEN];
-	const json_int_t n =
-		json_integer_value(json_object_get(w->per_client, ip_str(client, text)));
+	const json_int_t n = json_int(w->per_client, ip_str(client, text));
 
 	return n < MAX_PER_CLIENT && json_object_size(w->refused) < MAX_REFUSALS &&
 	       json_object_set_new(w->per_client, text, json_integer(n + 1)) == 0;
@@ -129,11 +129,9 @@ static void add_attempt(struct watch *w, const struct attempt *attempt)
 static void update_filter(const struct watch *w)
 {
 	uint32_t tags[CAPTURE_MAX_AWAITED];
-	const json_t *tag;
-	const char *key;
 	size_t n = 0;
 
-	json_object_foreach(w->awaited, key, tag)
+	JSON_EACH_MEMBER(key, tag, w->awaited)
 		tags[n++] = (uint32_t)json_integer_value(tag);
 	(void)capture_await_accepts(w->capture_fd, tags, n);
 }

@@ -22,17 +22,14 @@ json_t *changes_add(json_t *changes, const char *setting, const char *name, cons
 
 static const char *format_value(const json_t *change, const char *key)
 {
-	const char *value = json_string_value(json_object_get(change, key)) ?: "unset";
+	const char *value = json_text_or(change, key, "unset");
 
 	return *value ? value : "\"\"";
 }
 
 void changes_print(FILE *out, const struct command_line *line, const json_t *changes)
 {
-	const json_t *change;
-	size_t i;
-
-	json_array_foreach(changes, i, change) {
+	JSON_EACH(change, changes) {
 		const json_t *live = json_object_get(change, "live");
 		const char *when = json_is_true(live) ? " (live)" : " (for new containers)";
 
@@ -42,8 +39,6 @@ void changes_print(FILE *out, const struct command_line *line, const json_t *cha
 				  json_object_get(change, "name") ? " " : "",
 				  json_text(change, "name"), format_value(change, "from"),
 				  format_value(change, "to"), live ? when : "",
-				  json_is_true(json_object_get(change, "opens"))
-					  ? ", which can open traffic"
-					  : "");
+				  json_flag(change, "opens") ? ", which can open traffic" : "");
 	}
 }

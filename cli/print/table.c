@@ -16,6 +16,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/container-name.h"
 
@@ -104,13 +105,12 @@ static char *format_table_cell(const struct table_layout *layout, const struct t
 /* Copies a template-only map, such as the labels, without tabs if cells need that. */
 static json_t *copy_template_map(const struct table_layout *layout, json_t *map)
 {
-	json_t *copy, *value;
-	const char *key;
+	json_t *copy;
 
 	if (!layout->is_tab_separated || !json_is_object(map))
 		return json_incref(map);
 	copy = json_object();
-	json_object_foreach(map, key, value) {
+	JSON_EACH_MEMBER(key, value, map) {
 		AUTO_FREE char *text = table_value_to_string(value);
 
 		json_object_set_new(copy, key, json_string(replace_tabs_and_newlines(text)));
@@ -122,8 +122,7 @@ static json_t *copy_template_map(const struct table_layout *layout, json_t *map)
 /* The values for a template, owned by the caller. */
 static json_t *stringify_table_row(const struct table_layout *layout, const json_t *row)
 {
-	json_t *texts = json_object(), *member;
-	const char *key;
+	json_t *texts = json_object();
 
 	for (size_t i = 0; i < layout->n_columns; i++) {
 		AUTO_FREE char *text = format_table_cell(layout, &layout->columns[i], row);
@@ -134,7 +133,7 @@ static json_t *stringify_table_row(const struct table_layout *layout, const json
 					    json_string(text));
 	}
 	/* jansson's iterator needs a non-const pointer. */
-	json_object_foreach((json_t *)(uintptr_t)row, key, member)
+	JSON_EACH_MEMBER(key, member, (json_t *)(uintptr_t)row)
 		if (key[0] == '.')
 			json_object_set_new(texts, key, copy_template_map(layout, member));
 
@@ -145,10 +144,7 @@ static json_t *stringify_table_row(const struct table_layout *layout, const json
 
 static void table_print_json_lines(const struct table_layout *layout, const json_t *rows)
 {
-	const json_t *row;
-	size_t i;
-
-	json_array_foreach(rows, i, row) {
+	JSON_EACH(row, rows) {
 		AUTO_JSON json_t *texts = stringify_table_row(layout, row);
 		AUTO_JSON json_t *visible = template_strip_hidden_keys(texts);
 
@@ -168,10 +164,7 @@ static int render_row_template(const struct table_layout *layout, const char *te
 static int table_print_template_lines(const struct table_layout *layout, const char *template,
 				      const json_t *rows, struct err *e)
 {
-	const json_t *row;
-	size_t i;
-
-	json_array_foreach(rows, i, row) {
+	JSON_EACH(row, rows) {
 		AUTO_JSON json_t *texts = stringify_table_row(layout, row);
 		int r = template_print_line(template, texts, e);
 
@@ -262,8 +255,7 @@ static bool choose_visible_columns(const struct table_layout *layout, const json
 {
 	struct winsize size = { 0 };
 	AUTO_FREE size_t *widths = xcalloc(layout->n_columns, sizeof(*widths));
-	size_t i, k, total_width = 0;
-	const json_t *row;
+	size_t i, total_width = 0;
 
 	for (i = 0; i < layout->n_columns; i++)
 		shown[i] = !layout->columns[i].is_hidden;
@@ -274,7 +266,7 @@ static bool choose_visible_columns(const struct table_layout *layout, const json
 		widths[i] = strlen(layout->columns[i].heading);
 		if (widths[i] < WIDTH_MIN)
 			widths[i] = WIDTH_MIN;
-		json_array_foreach(rows, k, row) {
+		JSON_EACH(row, rows) {
 			AUTO_FREE char *text = format_table_cell(layout, &layout->columns[i], row);
 			const size_t width = shown[i] ? display_width(text) : 0;
 
@@ -338,15 +330,14 @@ static int table_print_default_columns(const struct table_layout *layout, const 
 	AUTO(unref_scols_table) struct libscols_table *t = new_scols_table();
 	AUTO_FREE bool *shown = xcalloc(layout->n_columns, sizeof(*shown));
 	const bool multiline = choose_visible_columns(layout, rows, shown);
-	const json_t *row;
-	size_t i, k, last = 0;
+	size_t i, last = 0;
 
 	for (i = 0; i < layout->n_columns; i++)
 		last = shown[i] ? i : last;
 	for (i = 0; i < layout->n_columns; i++)
 		if (shown[i])
 			table_add_column(t, layout->columns[i].heading, i == last);
-	json_array_foreach(rows, k, row)
+	JSON_EACH(row, rows)
 		for (i = 0; i < (multiline ? count_row_lines(layout, row) : 1); i++)
 			table_add_line(t, layout, shown, row, i, multiline);
 
@@ -370,15 +361,11 @@ static size_t table_split_cells(char *text, char *cells[CELLS_MAX])
 static void add_map_key_headings(json_t *headings, const char *member, const json_t *rows)
 {
 	json_t *names = json_object();
-	const json_t *row;
-	size_t i;
 
-	json_array_foreach(rows, i, row) {
+	JSON_EACH(row, rows) {
 		json_t *map = json_object_get(row, member);
-		const char *key;
-		json_t *value;
 
-		json_object_foreach(map, key, value)
+		JSON_EACH_MEMBER(key, value, map)
 			json_object_set_new(names, key, json_string(key));
 	}
 
@@ -391,8 +378,6 @@ static int table_add_template_columns(struct libscols_table *t, const struct tab
 	AUTO_JSON json_t *headings = json_object();
 	AUTO_FREE char *text = NULL;
 	char *cells[CELLS_MAX];
-	const char *key;
-	json_t *member;
 	size_t n;
 	int r;
 
@@ -402,7 +387,7 @@ static int table_add_template_columns(struct libscols_table *t, const struct tab
 		if (c->field_alias)
 			json_object_set_new(headings, c->field_alias, json_string(c->heading));
 	}
-	json_object_foreach(json_array_get(rows, 0), key, member)
+	JSON_EACH_MEMBER(key, member, json_array_get(rows, 0))
 		if (key[0] == '.')
 			add_map_key_headings(headings, key, rows);
 	r = template_render_heading(template, headings, &text, NULL);

@@ -11,6 +11,7 @@
 #include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 
 #define WIDTH_MAX 1024 /* padding limit of pad and printf */
@@ -44,13 +45,11 @@ static int compare_key_strings(const void *a, const void *b)
 size_t template_sorted_keys(const json_t *object, const char ***ret)
 {
 	const char **keys = xcalloc(json_object_size(object) + 1, sizeof(*keys));
-	const char *key;
-	json_t *member;
 	size_t n = 0;
 
 	*ret = keys;
 	/* jansson's iterator needs a non-const pointer. */
-	json_object_foreach((json_t *)(uintptr_t)object, key, member)
+	JSON_EACH_MEMBER(key, member, (json_t *)(uintptr_t)object)
 		if (*key != '.')
 			keys[n++] = key;
 	qsort(keys, n, sizeof(*keys), compare_key_strings);
@@ -101,13 +100,11 @@ void template_print_value(const json_t *value, FILE *out)
 
 json_t *template_strip_hidden_keys(const json_t *value)
 {
-	json_t *copy, *item;
-	const char *key;
-	size_t i;
+	json_t *copy;
 
 	if (json_is_object(value)) {
 		copy = json_object();
-		json_object_foreach((json_t *)(uintptr_t)value, key, item)
+		JSON_EACH_MEMBER(key, item, (json_t *)(uintptr_t)value)
 			if (*key != '.')
 				json_object_set_new(copy, key, template_strip_hidden_keys(item));
 		return copy;
@@ -115,7 +112,7 @@ json_t *template_strip_hidden_keys(const json_t *value)
 	if (!json_is_array(value))
 		return json_incref((json_t *)(uintptr_t)value);
 	copy = json_array();
-	json_array_foreach(value, i, item)
+	JSON_EACH(item, value)
 		json_array_append_new(copy, template_strip_hidden_keys(item));
 
 	return copy;

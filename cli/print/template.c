@@ -25,6 +25,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 
@@ -263,10 +264,7 @@ static json_t *eval_template_primary(struct format *f, json_t *dot, struct forma
 /* In a map such as labels or options, a missing key is "" and not an error. */
 static bool is_string_map(json_t *object)
 {
-	const char *key;
-	json_t *member;
-
-	json_object_foreach(object, key, member)
+	JSON_EACH_MEMBER(key, member, object)
 		if (!json_is_string(member))
 			return false;
 
@@ -279,7 +277,6 @@ static json_t *eval_template_field(struct format *f, json_t *base, const struct 
 {
 	AUTO_FREE char *hidden = xasprintf(".%.*s", (int)head->field_len, head->field);
 	char names[256] = "";
-	const char *key;
 	json_t *member;
 
 	if (f->is_skipping || json_is_null(base))
@@ -292,7 +289,7 @@ static json_t *eval_template_field(struct format *f, json_t *base, const struct 
 		return json_incref(member);
 	if (!is_dot && is_string_map(base))
 		return json_string("");
-	json_object_foreach(base, key, member)
+	JSON_EACH_MEMBER(key, value, base)
 		if (*key != '.')
 			text_append(names, sizeof(names), ", ", "%s", key);
 
@@ -719,13 +716,11 @@ int template_render_heading(const char *template, const json_t *headings, char *
 /* Return: a copy of @value with the control characters of its keys and strings escaped; owned. */
 static json_t *copy_escaped(const json_t *value)
 {
-	json_t *copy = json_is_object(value) ? json_object() : json_array(), *member;
-	const char *key;
-	size_t i;
+	json_t *copy = json_is_object(value) ? json_object() : json_array();
 
-	json_array_foreach(value, i, member)
+	JSON_EACH(member, value)
 		json_array_append_new(copy, copy_escaped(member));
-	json_object_foreach((json_t *)value, key, member) {
+	JSON_EACH_MEMBER(key, member, (json_t *)value) {
 		AUTO_FREE char *escaped = escape_text(key);
 
 		json_object_set_new(copy, escaped, copy_escaped(member));

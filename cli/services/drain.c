@@ -301,11 +301,9 @@ static bool poll_udp_idle(const struct connections *c, struct udp_activity *udp)
 static void append_client(char *list, size_t size, const json_t *endpoints,
 			  const struct ip_addr *ip)
 {
-	const json_t *endpoint;
 	char text[IP_STRLEN];
-	size_t i;
 
-	json_array_foreach(endpoints, i, endpoint) {
+	JSON_EACH(endpoint, endpoints) {
 		AUTO(zone_clear) struct dns_zone zone = { 0 };
 		const struct zone_entry *entry;
 		size_t cursor = 0;
@@ -326,18 +324,14 @@ static void append_client(char *list, size_t size, const json_t *endpoints,
 /* Whether one of the container's services has no task that could take over. */
 static bool is_last_task(const struct host_conf *host_conf, const json_t *endpoints)
 {
-	const json_t *endpoint;
-	json_t *name;
-	size_t i, k;
-
-	json_array_foreach(endpoints, i, endpoint)
-		json_array_foreach(json_object_get(endpoint, "services"), k, name) {
+	JSON_EACH(endpoint, endpoints)
+		JSON_EACH(name, json_object_get(endpoint, "services")) {
 			AUTO_JSON json_t *service = NULL;
 
 			if (netd_request_send(host_conf, "service.inspect",
 					      json_pack("{s:O}", "name", name), NETD_REQUEST_MS,
 					      &service, NULL) == 0 &&
-			    json_integer_value(json_object_get(service, "running")) == 0)
+			    json_int(service, "running") == 0)
 				return true;
 		}
 
@@ -369,18 +363,15 @@ static int drain_timeout_error(const struct host_conf *host_conf, const char *re
 /* Return: the container's ID, with its addresses in @c; NULL if @endpoints is empty. */
 static const char *read_endpoints(const json_t *endpoints, struct connections *c)
 {
-	const json_t *endpoint, *ip;
-	size_t i, k;
-
-	json_array_foreach(endpoints, i, endpoint) {
-		json_array_foreach(json_object_get(endpoint, "ips"), k, ip) {
+	JSON_EACH(endpoint, endpoints) {
+		JSON_EACH(ip, json_object_get(endpoint, "ips")) {
 			if (c->n_ips < CONNECTIONS_IPS && json_is_string(ip) &&
 			    ip_parse(json_string_value(ip), &c->ips[c->n_ips]) == 0)
 				c->n_ips++;
 		}
 	}
 
-	return json_string_value(json_object_get(json_array_get(endpoints, 0), "container"));
+	return json_text_or(json_array_get(endpoints, 0), "container", NULL);
 }
 
 int drain_wait_for_endpoints(const struct host_conf *host_conf, const char *ref,
@@ -443,7 +434,7 @@ int service_hold_container(const struct host_conf *host_conf, const char *name, 
 
 static int get_gossip_delay_ms(const json_t *response)
 {
-	return json_is_true(json_object_get(response, "programmed")) ? 0 : GOSSIP_MS;
+	return json_flag(response, "programmed") ? 0 : GOSSIP_MS;
 }
 
 void drain_wait_for_peers(const json_t *response)
@@ -454,10 +445,7 @@ void drain_wait_for_peers(const json_t *response)
 /* Whether the container is a task of any service.  Assumed if netd is too old to report that. */
 static bool is_service_task(const json_t *endpoints)
 {
-	const json_t *endpoint;
-	size_t i;
-
-	json_array_foreach(endpoints, i, endpoint) {
+	JSON_EACH(endpoint, endpoints) {
 		const json_t *services = json_object_get(endpoint, "services");
 
 		if (!services || json_array_size(services) > 0)
@@ -500,11 +488,9 @@ static int get_udp_move_delay_ms(const struct host_conf *host_conf, const json_t
 void drain_move_udp_flows(const struct host_conf *host_conf, const json_t *refs,
 			  const char *network)
 {
-	const json_t *ref;
 	int delay_ms = 0;
-	size_t i;
 
-	json_array_foreach(refs, i, ref) {
+	JSON_EACH(ref, refs) {
 		AUTO_JSON json_t *response = NULL;
 		int task_delay_ms;
 

@@ -31,18 +31,17 @@ static char *shorten_name(const char *name)
 
 static bool has_same(const json_t *a, const json_t *b, const char *key)
 {
-	return strcmp(json_text(a, key), json_text(b, key)) == 0;
+	return json_text_is(a, key, json_text(b, key));
 }
 
 bool mixed_images_describe(const json_t *service, enum cause *cause, char ret[MIXED_IMAGES_TEXT])
 {
-	const json_t *images = json_object_get(service, "images"), *image;
+	const json_t *images = json_object_get(service, "images");
 	bool differ = false;
-	size_t i;
 
 	*ret = '\0';
 	*cause = CAUSE_IMAGE_IDS_DIFFER;
-	json_array_foreach(images, i, image) {
+	JSON_EACH_AT(i, image, images) {
 		const json_t *previous = json_array_get(images, i > 0 ? i - 1 : 0);
 		AUTO_FREE char *name = shorten_name(json_text(image, "name"));
 		AUTO_FREE char *previous_name = shorten_name(json_text(previous, "name"));
@@ -96,10 +95,7 @@ static bool is_called(const json_t *image, const char *wanted)
 /* An older heddle does not pull OWNER/NAME again, so an image that its host ran @before proves nothing. */
 static bool is_updated(const json_t *before, const json_t *image, const char *wanted)
 {
-	const json_t *former;
-	size_t i;
-
-	json_array_foreach(json_object_get(before, "images"), i, former)
+	JSON_EACH(former, json_object_get(before, "images"))
 		if (json_equal(former, image) && replica_image_has_only_owner(wanted) &&
 		    !service_hosts_can_confirm(before, json_text(image, "node")))
 			return false;
@@ -110,14 +106,13 @@ static bool is_updated(const json_t *before, const json_t *image, const char *wa
 bool mixed_images_list_others(const json_t *before, const json_t *service, const char *wanted,
 			      char ret[MIXED_IMAGES_TEXT])
 {
-	const json_t *images = json_object_get(service, "images"), *image, *other;
-	size_t i, k;
+	const json_t *images = json_object_get(service, "images");
 
 	*ret = '\0';
-	json_array_foreach(images, i, image) {
+	JSON_EACH(image, images) {
 		bool has_wanted_id = false;
 
-		json_array_foreach(images, k, other)
+		JSON_EACH(other, images)
 			has_wanted_id |= has_same(image, other, "id") &&
 					 is_updated(before, other, wanted);
 		if (!has_wanted_id)

@@ -33,13 +33,10 @@ static bool is_marked(const struct network *net, const char *service)
 static int count_namesakes(const struct host_conf *host_conf, const char *name)
 {
 	AUTO_JSON json_t *networks = service_fetch_all_networks(host_conf);
-	const json_t *network;
-	size_t i;
 	int n = 0;
 
-	json_array_foreach(networks, i, network)
-		n += strcmp(json_text(network, "name"), name) == 0 &&
-		     !json_is_true(json_object_get(network, "removed"));
+	JSON_EACH(network, networks)
+		n += json_text_is(network, "name", name) && !json_flag(network, "removed");
 
 	return n;
 }

@@ -26,24 +26,16 @@
 #define SESSION_MS	7000 /* WireGuard repeats a handshake after 5 s */
 #define SESSION_POLL_US 100000
 
-static uint16_t get_port_number(const json_t *port, const char *key)
-{
-	return (uint16_t)json_integer_value(json_object_get(port, key));
-}
-
 /* Whether the service's @port is one of @requested, in which netd may have had to choose the number. */
 static bool is_requested(const json_t *port, const json_t *requested)
 {
-	const json_t *other;
-	size_t i;
-
-	json_array_foreach(requested, i, other) {
-		const bool has_number = get_port_number(other, "publishedPort") != 0;
+	JSON_EACH(other, requested) {
+		const bool has_number = (uint16_t)json_int(other, "publishedPort") != 0;
 		const char *key = has_number ? "publishedPort" : "targetPort";
 
-		if (strcmp(json_text(other, "protocol"), json_text(port, "protocol")) == 0 &&
-		    get_port_number(other, key) == get_port_number(port, key) &&
-		    (has_number || json_is_true(json_object_get(port, "chosen"))))
+		if (json_text_is(other, "protocol", json_text(port, "protocol")) &&
+		    (uint16_t)json_int(other, key) == (uint16_t)json_int(port, key) &&
+		    (has_number || json_flag(port, "chosen")))
 			return true;
 	}
 
@@ -61,10 +53,9 @@ static uint8_t get_family(const char *text)
 /* A @network that is not known is taken to have both. */
 static bool has_family(const json_t *network, uint8_t family)
 {
-	const json_t *subnets = json_object_get(network, "subnets"), *subnet;
-	size_t i;
+	const json_t *subnets = json_object_get(network, "subnets");
 
-	json_array_foreach(subnets, i, subnet)
+	JSON_EACH(subnet, subnets)
 		if (get_family(json_text(subnet, "subnet")) == family)
 			return true;
 
@@ -87,7 +78,7 @@ static void add_local_port(struct local_ports *list, const json_t *network, cons
 	list->items = array_grow(list->items, list->count, &list->capacity, sizeof(*list->items));
 	list->items[list->count++] = (struct port_mapping){
 		.proto = ip_protocol_find_number(json_text(port, "protocol")),
-		.host_port = get_port_number(port, "publishedPort"),
+		.host_port = (uint16_t)json_int(port, "publishedPort"),
 		.host_ip = address,
 	};
 }
@@ -200,15 +191,13 @@ void port_warnings_print(const json_t *service, const json_t *network, const jso
 {
 	AUTO(nl_closep) struct nl *nft = NULL;
 	struct ifaddrs *addresses = NULL;
-	const json_t *port;
-	size_t i;
 
 	if (json_array_size(requested) == 0)
 		return;
 	/* The service exists by now, so whatever cannot be examined only lacks its warning. */
 	(void)nl_open(NETLINK_NETFILTER, &nft, NULL);
 	(void)getifaddrs(&addresses);
-	json_array_foreach(json_object_get(service, "ports"), i, port) {
+	JSON_EACH(port, json_object_get(service, "ports")) {
 		struct local_ports local;
 
 		if (!is_requested(port, requested))
@@ -225,11 +214,10 @@ void port_warnings_print(const json_t *service, const json_t *network, const jso
 /* Whether a session may still come.  The list is absent until netd has set up the new port. */
 static bool has_pending_port_fault(const json_t *tunnels)
 {
-	const json_t *faults = json_object_get(tunnels, "portFaults"), *fault;
-	size_t i;
+	const json_t *faults = json_object_get(tunnels, "portFaults");
 
-	json_array_foreach(faults, i, fault)
-		if (json_is_true(json_object_get(fault, "pending")))
+	JSON_EACH(fault, faults)
+		if (json_flag(fault, "pending"))
 			return true;
 
 	return !faults;
@@ -239,12 +227,10 @@ void port_warnings_print_limits(const struct host_conf *host_conf, const json_t 
 {
 	const int64_t deadline_ms = clock_ms() + SESSION_MS;
 	AUTO_JSON json_t *tunnels = NULL;
-	const json_t *fault;
-	size_t i;
 
 	if (*json_text(service, "meshLimit"))
 		notice_warn("%s", json_text(service, "meshLimit"));
-	if (!json_is_true(json_object_get(service, "encryptedPorts")))
+	if (!json_flag(service, "encryptedPorts"))
 		return;
 	while (netd_request_send(host_conf, "tunnel.list", json_object(), NETD_REQUEST_MS, &tunnels,
 				 NULL) >= 0 &&
@@ -252,6 +238,6 @@ void port_warnings_print_limits(const struct host_conf *host_conf, const json_t 
 		json_decref(MOVE_PTR(tunnels));
 		usleep(SESSION_POLL_US);
 	}
-	json_array_foreach(json_object_get(tunnels, "portFaults"), i, fault)
+	JSON_EACH(fault, json_object_get(tunnels, "portFaults"))
 		notice_warn_text(json_text(fault, "message"), json_text(fault, "advice"));
 }

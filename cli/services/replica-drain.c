@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "cli/services/drain.h"
@@ -61,15 +60,14 @@ static json_t *fetch_draining_tasks(const struct host_conf *host_conf, const cha
 				    const json_t *node)
 {
 	AUTO_JSON json_t *service = NULL;
-	json_t *ret = json_object(), *task;
-	size_t i;
+	json_t *ret = json_object();
 
 	(void)netd_request_send(host_conf, "service.inspect",
 				json_pack("{s:s}", "name", service_id), NETD_REQUEST_MS, &service,
 				NULL);
-	json_array_foreach(json_object_get(service, "tasks"), i, task) {
-		if (!json_is_true(json_object_get(task, "draining")) ||
-		    strcmp(json_text(task, "node"), json_text(node, "name")) != 0)
+	JSON_EACH(task, json_object_get(service, "tasks")) {
+		if (!json_flag(task, "draining") ||
+		    !json_text_is(task, "node", json_text(node, "name")))
 			continue;
 		(void)json_object_set(task, "network", json_object_get(service, "network"));
 		(void)json_object_set_new(task, "services", json_pack("[s]", service_id));
@@ -86,7 +84,7 @@ bool replica_drain_is_permanent(const struct host_conf *host_conf, const char *s
 	AUTO_JSON json_t *draining = fetch_draining_tasks(host_conf, service_id, node);
 
 	return json_object_get(draining, name) && !replica_drain_is_temporary(host_conf, name) &&
-	       !json_is_true(json_object_get(node, "draining"));
+	       !json_flag(node, "draining");
 }
 
 static int wait_for_connections(const struct host_conf *host_conf, const char *name,
@@ -151,10 +149,9 @@ int replica_drain_permanently(const struct host_conf *host_conf, const char *ref
 	struct drain_limit limit = { .timeout_s = wait_s };
 	AUTO_JSON json_t *response = NULL;
 	const int r = drain_begin(host_conf, ref, &response, e);
-	const json_t *endpoints = json_object_get(response, "endpoints"), *endpoint;
-	size_t i;
+	const json_t *endpoints = json_object_get(response, "endpoints");
 
-	json_array_foreach(endpoints, i, endpoint)
+	JSON_EACH(endpoint, endpoints)
 		replica_drain_unmark(host_conf, json_text(endpoint, "name"));
 	if (r < 0 || wait_s == 0)
 		return r;

@@ -43,7 +43,7 @@ static char *find_file_by_name(const struct host_conf *host_conf, const char *na
 
 		if (*file->d_name != '.')
 			doc = json_load_file(path, 0, NULL);
-		if (doc && strcmp(json_text(doc, "service"), name) == 0)
+		if (doc && json_text_is(doc, "service", name))
 			return MOVE_PTR(path);
 	}
 
@@ -61,7 +61,7 @@ static void upgrade_document(struct replica_set *set)
 					  json_pack("[s*]",
 						    replica_get_fixed_name(set->service.command)));
 	for (size_t i = 0; i < ARRAY_SIZE(numbered); i++) {
-		const int number = (int)json_integer_value(json_object_get(update, numbered[i]));
+		const int number = (int)json_int(update, numbered[i]);
 
 		if (number > 0)
 			(void)json_object_set_new(update, numbered[i],
@@ -78,7 +78,7 @@ static int read_service(struct replica_set *set, struct err *e)
 	if (json_unpack_ex(set->stored_json, &json_error, 0, "{s:s, s:s, s:o}", "service", &s->name,
 			   "network", &s->network, "command", &s->command) < 0)
 		return err_msg(e, EINVAL, "%s: %s", set->path, json_error.text);
-	s->working_dir = json_string_value(json_object_get(set->stored_json, "directory"));
+	s->working_dir = json_text_or(set->stored_json, "directory", NULL);
 	upgrade_document(set);
 	r = replica_check_names(s, e);
 	if (r < 0)
@@ -231,7 +231,7 @@ static int tag_env_files(struct replica_set *set, struct err *e)
 
 	if (!hash_env_files(set, digest))
 		return 0;
-	if (env && strcmp(json_text(env, "first"), digest) != 0) {
+	if (env && !json_text_is(env, "first", digest)) {
 		AUTO_FREE char *text = xasprintf("%s%s", json_text(env, "salt"), digest);
 
 		SHA256Data((const uint8_t *)text, strlen(text), set->service.env_tag);
@@ -320,7 +320,7 @@ bool replica_set_is_of_removed_service(const struct replica_set *set, const char
 
 bool replica_set_has_moved(const struct replica_set *set)
 {
-	return strcmp(json_text(set->stored_json, "network"), set->service.network ?: "") != 0;
+	return !json_text_is(set->stored_json, "network", set->service.network ?: "");
 }
 
 int replica_set_store_network(struct replica_set *set, struct err *e)
@@ -348,7 +348,7 @@ int replica_set_store(struct replica_set *set, const char *key, json_t *value, s
 
 const char *replica_set_get_progress(const struct replica_set *set, const char *key)
 {
-	return json_string_value(json_object_get(json_object_get(set->stored_json, "update"), key));
+	return json_text_or(json_object_get(set->stored_json, "update"), key, NULL);
 }
 
 int replica_set_store_progress(struct replica_set *set, const char *key, json_t *value,

@@ -13,21 +13,17 @@
 static json_t *index_ports(const json_t *service)
 {
 	json_t *ports = json_object();
-	const json_t *port;
-	size_t i;
 
-	json_array_foreach(json_object_get(service, "ports"), i, port) {
+	JSON_EACH(port, json_object_get(service, "ports")) {
 		const char *ip = json_text(port, "hostIP");
-		AUTO_FREE char *key =
-			xasprintf("%d/%s",
-				  (int)json_integer_value(json_object_get(port, "publishedPort")),
-				  json_text(port, "protocol"));
+		AUTO_FREE char *key = xasprintf("%d/%s", (int)json_int(port, "publishedPort"),
+						json_text(port, "protocol"));
 
-		json_object_set_new(
-			ports, key,
-			json_sprintf("target=%d,mode=%s%s%s",
-				     (int)json_integer_value(json_object_get(port, "targetPort")),
-				     json_text(port, "publishMode"), *ip ? ",host_ip=" : "", ip));
+		json_object_set_new(ports, key,
+				    json_sprintf("target=%d,mode=%s%s%s",
+						 (int)json_int(port, "targetPort"),
+						 json_text(port, "publishMode"),
+						 *ip ? ",host_ip=" : "", ip));
 	}
 
 	return ports;
@@ -51,12 +47,9 @@ static void compare(json_t *changes, const char *setting, const char *name, cons
 
 static void compare_members(json_t *changes, const char *setting, json_t *before, json_t *after)
 {
-	const json_t *value;
-	const char *key;
-
-	json_object_foreach(before, key, value)
+	JSON_EACH_MEMBER(key, value, before)
 		compare(changes, setting, key, value, json_object_get(after, key));
-	json_object_foreach(after, key, value)
+	JSON_EACH_MEMBER(key, value, after)
 		if (!json_object_get(before, key))
 			compare(changes, setting, key, nullptr, value);
 }

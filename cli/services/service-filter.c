@@ -8,6 +8,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 
 static bool matches_prefix(const json_t *value, const char *text)
 {
@@ -27,10 +28,8 @@ static bool matches_ignoring_case(const json_t *value, const char *text)
 static bool matches_label(const json_t *labels, const char *text)
 {
 	size_t len = strcspn(text, "=");
-	const char *key;
-	json_t *value;
 
-	json_object_foreach((json_t *)labels, key, value) {
+	JSON_EACH_MEMBER(key, value, (json_t *)labels) {
 		if (strlen(key) == len && memcmp(key, text, len) == 0)
 			return !text[len] || strcmp(json_string_value(value), text + len + 1) == 0;
 	}

@@ -18,19 +18,14 @@
 
 /* ---- health checks --------------------------------------------------------- */
 
-static json_int_t get_health_integer(const json_t *health, const char *key)
-{
-	return json_integer_value(json_object_get(health, key));
-}
-
 static bool has_health_check(const json_t *health)
 {
-	return get_health_integer(health, "port") > 0;
+	return json_int(health, "port") > 0;
 }
 
 static bool is_http_health_check(const json_t *health)
 {
-	return strcmp(json_text(health, "type"), "http") == 0;
+	return json_text_is(health, "type", "http");
 }
 
 /* ":80/healthz" */
@@ -38,7 +33,7 @@ static json_t *format_health_target(const json_t *health)
 {
 	return json_sprintf("%s:%d%s",
 			    is_http_health_check(health) ? json_text(health, "host") : "",
-			    (int)get_health_integer(health, "port"),
+			    (int)json_int(health, "port"),
 			    is_http_health_check(health) ? json_text(health, "path") : "");
 }
 
@@ -51,10 +46,10 @@ char *service_format_health(const json_t *health)
 
 	return xasprintf("%s %s every %gs, timeout %gs, start period %gs, %d retries",
 			 json_text(health, "type"), json_string_value(target),
-			 (double)get_health_integer(health, "interval") / 1000,
-			 (double)get_health_integer(health, "timeout") / 1000,
-			 (double)get_health_integer(health, "startPeriod") / 1000,
-			 (int)get_health_integer(health, "retries"));
+			 (double)json_int(health, "interval") / 1000,
+			 (double)json_int(health, "timeout") / 1000,
+			 (double)json_int(health, "startPeriod") / 1000,
+			 (int)json_int(health, "retries"));
 }
 
 /*
@@ -68,15 +63,10 @@ static json_t *format_docker_healthcheck(const json_t *health)
 	return json_pack("{s:[s, o], s:I, s:I, s:I, s:I}", "Test",
 			 is_http_health_check(health) ? "HTTP" : "TCP",
 			 format_health_target(health), "Interval",
-			 get_health_integer(health, "interval") * NS_PER_MS, "Timeout",
-			 get_health_integer(health, "timeout") * NS_PER_MS, "StartPeriod",
-			 get_health_integer(health, "startPeriod") * NS_PER_MS, "Retries",
-			 get_health_integer(health, "retries"));
-}
-
-static int get_json_integer(const json_t *obj, const char *key)
-{
-	return (int)json_integer_value(json_object_get(obj, key));
+			 json_int(health, "interval") * NS_PER_MS, "Timeout",
+			 json_int(health, "timeout") * NS_PER_MS, "StartPeriod",
+			 json_int(health, "startPeriod") * NS_PER_MS, "Retries",
+			 json_int(health, "retries"));
 }
 
 /* ---- ports ------------------------------------------------------------------------ */
@@ -84,21 +74,19 @@ static int get_json_integer(const json_t *obj, const char *key)
 /* "*:8080->80/tcp", "127.0.0.1:8080->80/tcp" */
 static json_t *format_published_port(const json_t *port)
 {
-	const char *host_ip = json_string_value(json_object_get(port, "hostIP")) ?: "*";
+	const char *host_ip = json_text_or(port, "hostIP", "*");
 
 	return json_sprintf(strchr(host_ip, ':') ? "[%s]:%d->%d/%s" : "%s:%d->%d/%s", host_ip,
-			    get_json_integer(port, "publishedPort"),
-			    get_json_integer(port, "targetPort"), json_text(port, "protocol"));
+			    (int)json_int(port, "publishedPort"), (int)json_int(port, "targetPort"),
+			    json_text(port, "protocol"));
 }
 
 static json_t *format_service_ports(const json_t *service,
 				    json_t *(*format_port)(const json_t *port))
 {
 	AUTO_JSON json_t *list = json_array();
-	const json_t *port;
-	size_t i;
 
-	json_array_foreach(json_object_get(service, "ports"), i, port) {
+	JSON_EACH(port, json_object_get(service, "ports")) {
 		if (json_array_append_new(list, format_port(port)) < 0)
 			return NULL;
 	}
@@ -109,8 +97,8 @@ static json_t *format_service_ports(const json_t *service,
 static json_t *format_docker_port(const json_t *port)
 {
 	return json_pack("{s:s, s:i, s:i, s:s, s:O*}", "Protocol", json_text(port, "protocol"),
-			 "TargetPort", get_json_integer(port, "targetPort"), "PublishedPort",
-			 get_json_integer(port, "publishedPort"), "PublishMode",
+			 "TargetPort", (int)json_int(port, "targetPort"), "PublishedPort",
+			 (int)json_int(port, "publishedPort"), "PublishMode",
 			 json_text(port, "publishMode"), "HostIP", json_object_get(port, "hostIP"));
 }
 
@@ -119,13 +107,13 @@ static json_t *format_docker_port(const json_t *port)
 /* The number of tasks that should serve, including unhealthy ones and those on dead nodes. */
 static int count_replicas(const json_t *service)
 {
-	return get_json_integer(service, "running") + get_json_integer(service, "unready") +
-	       get_json_integer(service, "lost");
+	return (int)json_int(service, "running") + (int)json_int(service, "unready") +
+	       (int)json_int(service, "lost");
 }
 
 json_t *service_format_row(const json_t *service)
 {
-	int running = get_json_integer(service, "running");
+	int running = (int)json_int(service, "running");
 
 	/* Docker shows running/desired. */
 	return json_pack("{s:s, s:s, s:s, s:o, s:s, s:o, s:s, s:O}", "ID", json_text(service, "id"),
@@ -141,11 +129,11 @@ static json_t *format_task_state(const json_t *task, bool draining)
 {
 	const char *health = json_text(task, "health");
 
-	if (!draining && json_is_true(json_object_get(task, "unreachable")))
+	if (!draining && json_flag(task, "unreachable"))
 		return json_string("Running (unreachable from this node)");
 	if (draining || !*health)
 		return json_string(draining ? "Draining" : "Running");
-	if (json_is_true(json_object_get(task, "neverHealthy")))
+	if (json_flag(task, "neverHealthy"))
 		return json_string("Running (unhealthy, has never passed)");
 	if (strcmp(health, "starting") == 0)
 		return json_sprintf("Running (health: %s)", health);
@@ -155,7 +143,7 @@ static json_t *format_task_state(const json_t *task, bool draining)
 
 json_t *service_format_task(const json_t *service, const json_t *task)
 {
-	bool draining = json_is_true(json_object_get(task, "draining"));
+	bool draining = json_flag(task, "draining");
 	const char *name = json_text(task, "name");
 	const char *container = json_text(task, "container");
 
@@ -170,12 +158,11 @@ json_t *service_format_task(const json_t *service, const json_t *task)
 
 json_t *service_format_tasks(const json_t *service)
 {
-	json_t *rows = json_array(), *task;
-	size_t i;
+	json_t *rows = json_array();
 
-	json_array_foreach(json_object_get(service, "tasks"), i, task)
+	JSON_EACH(task, json_object_get(service, "tasks"))
 		(void)json_array_append_new(rows, service_format_task(service, task));
-	json_array_foreach(json_object_get(service, "lostTasks"), i, task) {
+	JSON_EACH(task, json_object_get(service, "lostTasks")) {
 		json_t *row = service_format_task(service, task);
 
 		(void)json_object_set_new(row, "CurrentState", json_string("Lost (node is dead)"));
@@ -210,8 +197,7 @@ void service_sort_rows(json_t *rows)
 
 static json_t *format_timestamp(const json_t *service, const char *key)
 {
-	const struct timespec timestamp = { .tv_sec = (time_t)json_integer_value(
-						    json_object_get(service, key)) };
+	const struct timespec timestamp = { .tv_sec = (time_t)json_int(service, key) };
 	AUTO_FREE char *text = network_time_str(&timestamp);
 
 	return json_string(text);
@@ -221,13 +207,11 @@ static json_t *format_vips(const json_t *service)
 {
 	json_t *list = json_array();
 	char network[NETWORK_ID_DIGITS + 1];
-	json_t *vip;
-	size_t i;
 
 	/* The ID that `network ls` shows. */
 	network_id(json_text(service, "network"), network);
 
-	json_array_foreach(json_object_get(service, "vips"), i, vip) {
+	JSON_EACH(vip, json_object_get(service, "vips")) {
 		(void)json_array_append_new(list, json_pack("{s:s, s:O}", "NetworkID", network,
 							    "Addr", vip));
 	}
@@ -245,15 +229,15 @@ json_t *service_format_inspect(const json_t *service)
 	return json_pack("{s:s, s:{s:i}, s:o, s:o, s:{s:s, s:O, s:{s:{s:i}}, s:O}, s:{s:O, s:O, "
 			 "s:o}, s:s, s:b, s:b, s:o, s:O, s:O}",
 			 "ID", json_text(service, "id"), "Version", "Index",
-			 get_json_integer(service, "revision"), "CreatedAt",
+			 (int)json_int(service, "revision"), "CreatedAt",
 			 format_timestamp(service, "created"), "UpdatedAt",
 			 format_timestamp(service, "updated"), "Spec", "Name",
 			 json_text(service, "name"), "Labels", json_object_get(service, "labels"),
 			 "Mode", "Replicated", "Replicas", count_replicas(service), "EndpointSpec",
 			 spec, "Endpoint", "Spec", spec, "Ports", ports, "VirtualIPs",
 			 format_vips(service), "Network", json_text(service, "network"), "Affinity",
-			 json_is_true(json_object_get(service, "affinity")), "PreferLocal",
-			 json_is_true(json_object_get(service, "preferLocal")), "Healthcheck",
+			 json_flag(service, "affinity"), "PreferLocal",
+			 json_flag(service, "preferLocal"), "Healthcheck",
 			 format_docker_healthcheck(json_object_get(service, "health")), "Tasks",
 			 tasks, "Conflicts", json_object_get(service, "conflicts"));
 }
@@ -262,49 +246,45 @@ json_t *service_format_inspect(const json_t *service)
 
 static void print_string_list(FILE *f, const char *heading, const json_t *list)
 {
-	const json_t *item;
-	size_t i;
-
 	if (json_array_size(list) == 0)
 		return;
 	fprintf(f, "%s:\n", heading);
-	json_array_foreach(list, i, item)
+	JSON_EACH(item, list)
 		escape_print_line(f, " %s", json_string_value(item));
 }
 
 char *service_format_pretty(const json_t *service)
 {
 	AUTO_FREE char *health = service_format_health(json_object_get(service, "health"));
-	json_t *labels = json_object_get(service, "labels"), *value;
-	const json_t *ports = json_object_get(service, "ports"), *port;
-	const char *key;
+	json_t *labels = json_object_get(service, "labels");
+	const json_t *ports = json_object_get(service, "ports");
 	char *text = NULL;
-	size_t len, i;
+	size_t len;
 	FILE *f = xcheck_alloc(open_memstream(&text, &len));
 
 	fprintf(f, "ID:\t\t%s\nName:\t\t%s\n", json_text(service, "id"),
 		json_text(service, "name"));
 	if (json_object_size(labels) > 0)
 		fputs("Labels:\n", f);
-	json_object_foreach(labels, key, value)
+	JSON_EACH_MEMBER(key, value, labels)
 		escape_print_line(f, " %s=%s", key, json_string_value(value));
 	fprintf(f, "Service Mode:\tReplicated\n Replicas:\t%d\nNetwork:\t%s\nEndpoint Mode:\t%s\n",
 		count_replicas(service), json_text(service, "network"), json_text(service, "mode"));
-	if (json_is_true(json_object_get(service, "preferLocal")))
+	if (json_flag(service, "preferLocal"))
 		fputs("Prefer Local:\ttrue\n", f);
 	if (health)
 		fprintf(f, "Health Check:\t%s\n", health);
-	else if (json_is_true(json_object_get(service, "engineHealth")))
+	else if (json_flag(service, "engineHealth"))
 		fputs("Health Check:\tthe engine's, for tasks that have one\n", f);
 	print_string_list(f, "Virtual IPs", json_object_get(service, "vips"));
 	if (json_array_size(ports) > 0)
 		fputs("Ports:\n", f);
-	json_array_foreach(ports, i, port) {
+	JSON_EACH(port, ports) {
 		fprintf(f,
 			" PublishedPort = %d\n  Protocol = %s\n  TargetPort = %d\n"
 			"  PublishMode = %s\n",
-			get_json_integer(port, "publishedPort"), json_text(port, "protocol"),
-			get_json_integer(port, "targetPort"), json_text(port, "publishMode"));
+			(int)json_int(port, "publishedPort"), json_text(port, "protocol"),
+			(int)json_int(port, "targetPort"), json_text(port, "publishMode"));
 		if (json_object_get(port, "hostIP"))
 			fprintf(f, "  HostIP = %s\n", json_text(port, "hostIP"));
 	}

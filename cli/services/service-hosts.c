@@ -98,24 +98,18 @@ int service_hosts_check_identity(const struct host_conf *host_conf,
 			  "heddle node ls");
 }
 
-static bool has_flag(const json_t *host, const char *key)
-{
-	return json_is_true(json_object_get(host, key));
-}
-
 json_t *service_hosts_select(const json_t *service, unsigned int filter)
 {
-	json_t *ret = json_array(), *host;
-	size_t i;
+	json_t *ret = json_array();
 
-	json_array_foreach(json_object_get(service, "hosts"), i, host) {
-		unsigned int met = has_flag(host, "alive") ? HOSTS_ALIVE : HOSTS_DEAD;
+	JSON_EACH(host, json_object_get(service, "hosts")) {
+		unsigned int met = json_flag(host, "alive") ? HOSTS_ALIVE : HOSTS_DEAD;
 
-		if (has_flag(host, "command"))
+		if (json_flag(host, "command"))
 			met |= HOSTS_WITH_COMMAND;
-		if (json_integer_value(json_object_get(host, "tasks")) > 0)
+		if (json_int(host, "tasks") > 0)
 			met |= HOSTS_WITH_TASKS;
-		if (!has_flag(host, "self") && (met & filter) == filter)
+		if (!json_flag(host, "self") && (met & filter) == filter)
 			(void)json_array_append(ret, host);
 	}
 
@@ -124,11 +118,8 @@ json_t *service_hosts_select(const json_t *service, unsigned int filter)
 
 const json_t *service_hosts_find_self(const json_t *service)
 {
-	const json_t *host;
-	size_t i;
-
-	json_array_foreach(json_object_get(service, "hosts"), i, host)
-		if (has_flag(host, "self"))
+	JSON_EACH(host, json_object_get(service, "hosts"))
+		if (json_flag(host, "self"))
 			return host;
 
 	return NULL;
@@ -193,12 +184,9 @@ static char *format_remote_line(const json_t *words, const char *identity, bool 
 
 bool service_hosts_can_confirm(const json_t *service, const char *name)
 {
-	const json_t *host;
-	size_t i;
-
-	json_array_foreach(json_object_get(service, "hosts"), i, host)
-		if (strcmp(json_text(host, "name"), name) == 0)
-			return has_flag(host, "confirms");
+	JSON_EACH(host, json_object_get(service, "hosts"))
+		if (json_text_is(host, "name", name))
+			return json_flag(host, "confirms");
 
 	return false;
 }
@@ -219,7 +207,7 @@ int service_hosts_build_command(const struct host_conf *host_conf, const json_t 
 		r = format_identity(host_conf, json_text(host, "id"), &identity, e);
 	if (r < 0)
 		return r;
-	line = format_remote_line(words, identity, has_flag(host, "confirms"));
+	line = format_remote_line(words, identity, json_flag(host, "confirms"));
 	*ret = json_pack("[s, s, o, s, s, s, s]", "sh", "-c", json_string_nocheck(script), "sh",
 			 "--", name, line);
 
@@ -229,7 +217,7 @@ int service_hosts_build_command(const struct host_conf *host_conf, const json_t 
 bool service_hosts_run(const struct host_conf *host_conf, const json_t *host, const json_t *words)
 {
 	struct prefixed_program program = { .host = json_text(host, "name"),
-					    .must_confirm = has_flag(host, "confirms") };
+					    .must_confirm = json_flag(host, "confirms") };
 	AUTO_JSON json_t *command = NULL;
 	struct err e = { 0 };
 

@@ -14,6 +14,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/decimal.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/ports/dnat.h"
 
@@ -247,10 +248,10 @@ int service_remove_published_ports(const char *text, json_t *ports, struct err *
 			       text);
 	for (size_t i = json_array_size(ports); i-- > 0;) {
 		const json_t *p = json_array_get(ports, i);
-		const char *proto = json_string_value(json_object_get(p, "protocol"));
+		const char *proto = json_text_or(p, "protocol", NULL);
 
-		if (json_integer_value(json_object_get(p, "targetPort")) == spec.container_port &&
-		    proto && strcmp(proto, portmappings_proto_name(spec.proto)) == 0)
+		if (json_int(p, "targetPort") == spec.container_port && proto &&
+		    strcmp(proto, portmappings_proto_name(spec.proto)) == 0)
 			n += json_array_remove(ports, i) == 0;
 	}
 

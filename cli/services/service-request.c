@@ -2,8 +2,6 @@
 /* service-request - see service-request.h */
 #include "cli/services/service-request.h"
 
-#include <string.h>
-
 #include "cli/services/port-warnings.h"
 #include "host/base/netd-request.h"
 #include "host/update/cluster-update.h"
@@ -30,11 +28,9 @@ json_t *service_fetch_all_networks(const struct host_conf *host_conf)
 static json_t *fetch_service_network(const struct host_conf *host_conf, const json_t *service)
 {
 	AUTO_JSON json_t *networks = service_fetch_all_networks(host_conf);
-	json_t *network;
-	size_t i;
 
-	json_array_foreach(networks, i, network)
-		if (strcmp(json_text(network, "id"), json_text(service, "networkID")) == 0)
+	JSON_EACH(network, networks)
+		if (json_text_is(network, "id", json_text(service, "networkID")))
 			return json_incref(network);
 
 	return NULL;
@@ -54,10 +50,9 @@ void service_warn_of_new_ports(const struct host_conf *host_conf, const json_t *
 
 bool service_warn_of_old_nodes(const json_t *service)
 {
-	const json_t *nodes = json_object_get(service, "oldNodes"), *node;
-	size_t i;
+	const json_t *nodes = json_object_get(service, "oldNodes");
 
-	json_array_foreach(nodes, i, node)
+	JSON_EACH(node, nodes)
 		update_warn_of_old_node("service", json_text(service, "name"),
 					json_string_value(node));
 

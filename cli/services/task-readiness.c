@@ -29,11 +29,9 @@ static struct task_view make_task_view(const struct engine_container *inspect,
 				       const json_t *service)
 {
 	struct task_view v = { inspect, service, NULL };
-	json_t *task;
-	size_t i;
 
-	json_array_foreach(json_object_get(service, "tasks"), i, task)
-		if (strcmp(json_text(task, "container"), inspect->id) == 0)
+	JSON_EACH(task, json_object_get(service, "tasks"))
+		if (json_text_is(task, "container", inspect->id))
 			v.task = task;
 
 	return v;
@@ -117,13 +115,12 @@ static int awaits(enum task_readiness state, const char *what, struct err *e)
 
 static int check_ports(const struct task_watch *w, const struct task_view *v, struct err *e)
 {
-	const json_t *ports = json_object_get(v->service, "ports"), *port;
+	const json_t *ports = json_object_get(v->service, "ports");
 	const struct host_conf *host_conf = w->host_conf;
 	bool has_used_port = false;
-	size_t i;
 
-	json_array_foreach(ports, i, port) {
-		const int target = (int)json_integer_value(json_object_get(port, "targetPort"));
+	JSON_EACH(port, ports) {
+		const int target = (int)json_int(port, "targetPort");
 		const char *proto = json_text(port, "protocol");
 
 		if (strcmp(proto, "sctp") == 0 ||
@@ -145,7 +142,7 @@ static int check_ports(const struct task_watch *w, const struct task_view *v, st
 
 static enum watched_task get_kind(const json_t *record)
 {
-	return (enum watched_task)json_integer_value(json_object_get(record, "kind"));
+	return (enum watched_task)json_int(record, "kind");
 }
 
 /* @record: the task's entry in the watch.  Return: enum task_readiness, or -EIO if it has failed. */
@@ -160,12 +157,12 @@ static int check_task(const struct task_watch *w, const struct task_view *v, jso
 		(void)json_object_set_new(record, "startedAt", json_string(v->inspect->started_at));
 	if (!v->inspect->is_running || v->inspect->is_restarting ||
 	    (get_kind(record) == WATCH_STARTED && has_restarted) ||
-	    strcmp(json_text(record, "startedAt"), v->inspect->started_at) != 0)
+	    !json_text_is(record, "startedAt", v->inspect->started_at))
 		return err_msg(e, EIO, "it has exited");
 	/* The engine is asked directly, because netd knows its result only while a watcher runs. */
 	if (json_object_get(json_object_get(v->service, "health"), "port"))
 		status = *netd_health ? netd_health : "starting";
-	else if (json_is_true(json_object_get(v->service, "engineHealth")))
+	else if (json_flag(v->service, "engineHealth"))
 		status = engine_health_get_status(v->inspect, json_object_get(record, "history"),
 						  engine_health_has_timers(), clock_ms());
 	if (strcmp(status, "unhealthy") == 0)
@@ -212,16 +209,12 @@ bool task_would_refuse(const struct task_watch *w, const char *name, struct err 
 bool task_watch_find_sibling(struct task_watch *w)
 {
 	AUTO_JSON json_t *service = NULL, *node = replica_drain_fetch_node(w->host_conf);
-	json_t *task;
-	size_t i;
 
-	if (fetch_service(w, &service, NULL) < 0 ||
-	    json_integer_value(json_object_get(service, "running")) == 0)
+	if (fetch_service(w, &service, NULL) < 0 || json_int(service, "running") == 0)
 		return false;
-	json_array_foreach(json_object_get(service, "tasks"), i, task)
-		if (strcmp(json_text(task, "node"), json_text(node, "name")) == 0 &&
-		    !json_is_true(json_object_get(task, "draining")) &&
-		    !*json_text(task, "health")) {
+	JSON_EACH(task, json_object_get(service, "tasks"))
+		if (json_text_is(task, "node", json_text(node, "name")) &&
+		    !json_flag(task, "draining") && !*json_text(task, "health")) {
 			w->local_sibling = json_incref(task);
 			return listens_on_any_port(w->host_conf, task);
 		}
@@ -271,11 +264,9 @@ int task_watch_check(struct task_watch *w, struct err *e)
 	AUTO_JSON json_t *names = json_array(), *service = NULL;
 	AUTO(engine_container_list_freep) struct engine_container_list *containers = NULL;
 	int r, result = TASK_READY;
-	const char *name;
-	json_t *record;
 	size_t i = 0;
 
-	json_object_foreach(w->state_by_task, name, record)
+	JSON_EACH_MEMBER(name, record, w->state_by_task)
 		(void)json_array_append_new(names, json_string(name));
 	if (json_array_size(names) == 0)
 		return TASK_READY;
@@ -284,7 +275,7 @@ int task_watch_check(struct task_watch *w, struct err *e)
 		r = fetch_service(w, &service, e);
 	if (r < 0)
 		return r;
-	json_object_foreach(w->state_by_task, name, record) {
+	JSON_EACH_MEMBER(name, record, w->state_by_task) {
 		const struct task_view v = make_task_view(&containers->items[i++], service);
 		const bool is_new = get_kind(record) != WATCH_ESTABLISHED;
 		struct err why = { 0 };

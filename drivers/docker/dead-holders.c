@@ -39,11 +39,9 @@ static bool is_dead_address_holder(const struct docker_endpoint *other,
 static bool has_result_with_address_of(const struct cache_entry *entry,
 				       const struct docker_endpoint *record)
 {
-	const json_t *item;
 	struct ip_net address;
-	size_t i;
 
-	json_array_foreach(json_object_get(entry->result, "ips"), i, item)
+	JSON_EACH(item, json_object_get(entry->result, "ips"))
 		if (ip_net_parse(json_text(item, "address"), &address) == 0 &&
 		    has_address(record, &address.addr))
 			return true;

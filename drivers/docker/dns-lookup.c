@@ -218,11 +218,8 @@ static bool find_client_attachment(struct lookup *l, const struct dns_zone *net,
 /* Return: the position of @zone among the container's networks; SIZE_MAX if it is not known yet. */
 static size_t find_zone_position(const struct lookup *l, const char *zone)
 {
-	const json_t *network;
-	size_t i;
-
-	json_array_foreach(json_object_get(l->network_order.doc, "networks"), i, network)
-		if (strcmp(json_text(network, "zone"), zone) == 0)
+	JSON_EACH_AT(i, network, json_object_get(l->network_order.doc, "networks"))
+		if (json_text_is(network, "zone", zone))
 			return i;
 
 	return SIZE_MAX;
@@ -260,10 +257,8 @@ static bool rank_dns_zones(struct lookup *l, struct ranked_zone *ret)
 static bool is_on_dockers_own_network(const char *name)
 {
 	AUTO_JSON json_t *networks = network_order_find_name(name);
-	const json_t *zone;
-	const char *id;
 
-	json_object_foreach(networks, id, zone)
+	JSON_EACH_MEMBER(id, zone, networks)
 		if (json_is_null(zone))
 			return true;
 
@@ -304,7 +299,7 @@ static bool has_entry_with_unread_names(const struct dns_zone *zone)
 static bool may_lack_dockers_names(const struct lookup *l, const json_t *network)
 {
 	for (size_t i = 0; i < l->n_zones; i++)
-		if (strcmp(l->zones[i].name, json_text(network, "zone")) == 0)
+		if (json_text_is(network, "zone", l->zones[i].name))
 			return has_entry_with_unread_names(&l->zones[i]);
 
 	return true;
@@ -312,10 +307,7 @@ static bool may_lack_dockers_names(const struct lookup *l, const json_t *network
 
 static void add_preceding_subnets(struct lookup_verdict *v, const json_t *network)
 {
-	const json_t *address;
-	size_t i;
-
-	json_array_foreach(json_object_get(network, "addresses"), i, address) {
+	JSON_EACH(address, json_object_get(network, "addresses")) {
 		v->preceding_subnets = xreallocarray(v->preceding_subnets,
 						     v->n_preceding_subnets + 1,
 						     sizeof(*v->preceding_subnets));
@@ -332,18 +324,17 @@ static void add_preceding_subnets(struct lookup_verdict *v, const json_t *networ
 static struct lookup_verdict check_preceding_networks(const struct lookup *l,
 						      const struct dns_query *q, size_t position)
 {
-	const json_t *networks = json_object_get(l->network_order.doc, "networks"), *network;
+	const json_t *networks = json_object_get(l->network_order.doc, "networks");
 	struct lookup_verdict v = { .result = LOOKUP_FOUND, .query = *q };
 	AUTO_JSON json_t *found = NULL;
-	size_t i;
 
-	json_array_foreach(networks, i, network)
+	JSON_EACH_AT(i, network, networks)
 		if (i < position && may_lack_dockers_names(l, network))
 			add_preceding_subnets(&v, network);
 	if (v.n_preceding_subnets == 0)
 		return v;
 	found = network_order_find_name(q->name);
-	json_array_foreach(networks, i, network) {
+	JSON_EACH_AT(i, network, networks) {
 		if (!json_object_get(found, json_text(network, "id")))
 			continue;
 		v.result = LOOKUP_CONTESTED;
@@ -359,10 +350,8 @@ static struct lookup_verdict check_link_aliases(const struct lookup *l, const st
 	struct lookup_verdict v = { .result = LOOKUP_CONTESTED,
 				    .query = *q,
 				    .is_in_preceding_network = true };
-	const json_t *network;
-	size_t i;
 
-	json_array_foreach(json_object_get(l->network_order.doc, "networks"), i, network) {
+	JSON_EACH(network, json_object_get(l->network_order.doc, "networks")) {
 		const char *linked = json_text(json_object_get(network, "links"), q->name);
 		AUTO_JSON json_t *found = *linked ? network_order_find_name(linked) : NULL;
 
@@ -377,10 +366,8 @@ static struct lookup_verdict check_link_aliases(const struct lookup *l, const st
 static bool is_known_to_docker(const struct lookup *l, const char *name)
 {
 	AUTO_JSON json_t *networks = network_order_find_name(name);
-	const json_t *zone;
-	const char *id;
 
-	json_object_foreach(networks, id, zone)
+	JSON_EACH_MEMBER(id, zone, networks)
 		for (size_t i = 0; i < l->n_zones; i++)
 			if (strcmp(json_string_value(zone) ?: "", l->zones[i].name) == 0)
 				return true;
@@ -574,10 +561,7 @@ static enum lookup_result search_dns_zones(struct lookup *l, const struct ranked
 /* Answer the alias of a link to another host's container, which Docker's resolver does not know.  Return: whether it is one. */
 static bool respond_to_remote_link(struct lookup *l, const struct request *rq)
 {
-	const json_t *network;
-	size_t i;
-
-	json_array_foreach(json_object_get(l->network_order.doc, "networks"), i, network) {
+	JSON_EACH(network, json_object_get(l->network_order.doc, "networks")) {
 		const char *linked = json_text(json_object_get(network, "links"), rq->query.name);
 		AUTO_JSON json_t *found = *linked ? network_order_find_name(linked) : NULL;
 		struct dns_client client = { .by_tcp = rq->by_tcp };
@@ -589,7 +573,7 @@ static bool respond_to_remote_link(struct lookup *l, const struct request *rq)
 		view.wildcard_mode = DNS_WILDCARDS_OFF;
 		view.linked_name = linked;
 		for (; *linked && view.zones < l->zones + l->n_zones; view.zones++)
-			if (strcmp(view.zones->name, json_text(network, "zone")) == 0 &&
+			if (json_text_is(network, "zone", view.zones->name) &&
 			    find_client_attachment(l, view.zones, &client) &&
 			    dns_respond(&view, &client, rq->packet, rq->len, rq->response,
 					rq->response_len) == DNS_RESPOND &&
@@ -648,13 +632,11 @@ static struct lookup_verdict look_up_name(struct lookup *l, const struct request
 static bool is_query_for_docker(const struct lookup *l, const struct dns_query *q)
 {
 	AUTO_JSON json_t *found = NULL;
-	const json_t *network;
-	size_t i;
 
 	if (q->type != DNS_A && q->type != DNS_AAAA)
 		return false;
 	found = network_order_find_name(q->name);
-	json_array_foreach(json_object_get(l->network_order.doc, "networks"), i, network)
+	JSON_EACH(network, json_object_get(l->network_order.doc, "networks"))
 		if (json_object_get(found, json_text(network, "id")) ||
 		    json_object_get(json_object_get(network, "links"), q->name))
 			return true;
@@ -837,10 +819,7 @@ static bool respond_to_lost_name(const struct lookup *l, const struct request *r
 /* Whether @name has the form NAME.NETWORK for one of the container's networks, of any driver. */
 static bool has_docker_network_suffix(const struct lookup *l, const char *name)
 {
-	const json_t *network;
-	size_t i;
-
-	json_array_foreach(json_object_get(l->network_order.doc, "networks"), i, network)
+	JSON_EACH(network, json_object_get(l->network_order.doc, "networks"))
 		if (dns_name_is_below(name, json_text(network, "name")))
 			return true;
 
@@ -885,11 +864,9 @@ static bool is_order_pending(const struct lookup *l)
 
 static bool is_in_network_subnets(const json_t *network, const struct ip_addr *ip)
 {
-	const json_t *address;
 	struct ip_net subnet;
-	size_t i;
 
-	json_array_foreach(json_object_get(network, "addresses"), i, address)
+	JSON_EACH(address, json_object_get(network, "addresses"))
 		if (ip_net_parse(json_string_value(address) ?: "", &subnet) == 0 &&
 		    ip_net_contains(&subnet, ip))
 			return true;
@@ -918,13 +895,11 @@ static bool may_be_dockers_name(const struct lookup *l, const struct dns_query *
 	const bool is_short =
 		dns_query_is_single_label(q) ||
 		(q->n_labels == 2 && strncmp(q->name, "tasks.", strlen("tasks.")) == 0);
-	const json_t *network;
 	struct ip_addr ip;
-	size_t i;
 
 	if (!l->network_order.doc)
 		return is_short;
-	json_array_foreach(json_object_get(l->network_order.doc, "networks"), i, network) {
+	JSON_EACH(network, json_object_get(l->network_order.doc, "networks")) {
 		if (dns_parse_reverse_name(q->name, &ip) && is_in_network_subnets(network, &ip))
 			return true;
 		if (is_qualified_container_name(network, q->name) ||

@@ -6,6 +6,7 @@
 
 #include "host/attachments/result-cache.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/dockerd-client.h"
@@ -20,10 +21,9 @@
 json_t *endpoint_names_filter_valid(const json_t *names)
 {
 	AUTO_JSON json_t *seen = json_object();
-	json_t *list = json_array(), *name;
-	size_t i;
+	json_t *list = json_array();
 
-	json_array_foreach(names, i, name) {
+	JSON_EACH(name, names) {
 		const char *text = json_string_value(name);
 
 		if (!text || !dns_name_is_valid(text) || json_object_get(seen, text))
@@ -81,10 +81,8 @@ int endpoint_names_write(const struct docker_endpoint *record, const char *conta
 {
 	AUTO_JSON json_t *valid = endpoint_names_filter_valid(names);
 	AUTO_FREE const char **list = xcalloc(json_array_size(valid) + 1, sizeof(*list));
-	const json_t *name;
-	size_t i;
 
-	json_array_foreach(valid, i, name)
+	JSON_EACH_AT(i, name, valid)
 		list[i] = json_string_value(name);
 
 	return update_entry(record, container_id, list, state, e);

@@ -38,12 +38,10 @@ static bool needs_listed_ports(const struct engine_container *container)
 {
 	json_t *labels = container->labels;
 	bool has_label = false;
-	const json_t *value;
-	const char *key;
 
 	if (boolean_parse(json_text(labels, TRAEFIK "enable")) == 0)
 		return false;
-	json_object_foreach(labels, key, value) {
+	JSON_EACH_MEMBER(key, value, labels) {
 		if (is_port_label(key))
 			return false;
 		has_label |= strncmp(key, TRAEFIK, strlen(TRAEFIK)) == 0;

@@ -71,10 +71,7 @@ static json_t *make_lower_case_name(const char *name)
 void network_order_add_implicit_names(const struct engine_container *container,
 				      const struct engine_endpoint *endpoint, json_t *names)
 {
-	json_t *name;
-	size_t i;
-
-	json_array_foreach(endpoint->dns_names, i, name) {
+	JSON_EACH(name, endpoint->dns_names) {
 		const char *text = json_string_value(name) ?: "";
 
 		if (strcmp(text, container->hostname) == 0 ||
@@ -89,13 +86,11 @@ static json_t *list_docker_names(const struct engine_container *container,
 {
 	AUTO_JSON json_t *aliases = json_array();
 	json_t *names = json_array();
-	const json_t *alias;
-	size_t i;
 
 	json_array_append_new(names, make_lower_case_name(container->name));
 	json_array_extend(aliases, endpoint->aliases);
 	network_order_add_implicit_names(container, endpoint, aliases);
-	json_array_foreach(aliases, i, alias)
+	JSON_EACH(alias, aliases)
 		json_array_append_new(names, make_lower_case_name(json_string_value(alias) ?: ""));
 
 	return names;
@@ -105,10 +100,8 @@ static json_t *list_docker_names(const struct engine_container *container,
 static json_t *map_link_aliases(const struct engine_endpoint *endpoint)
 {
 	json_t *links = json_object();
-	const json_t *link;
-	size_t i;
 
-	json_array_foreach(endpoint->links, i, link) {
+	JSON_EACH(link, endpoint->links) {
 		AUTO_FREE char *name = xstrdup(json_string_value(link) ?: "");
 		char *colon = strchr(name, ':');
 
@@ -293,10 +286,7 @@ void network_order_flush_index(void)
 
 static void index_network_names(const json_t *network)
 {
-	const json_t *item;
-	size_t i;
-
-	json_array_foreach(json_object_get(network, "names"), i, item) {
+	JSON_EACH(item, json_object_get(network, "names")) {
 		const char *name = json_string_value(item) ?: "";
 
 		if (!json_object_get(name_index.names, name))
@@ -333,10 +323,8 @@ static void build_index(void)
 				      now.tv_nsec - st.st_mtim.tv_nsec) > TICK_NS;
 	while ((entry = readdir(name_index.dir))) {
 		AUTO_JSON json_t *order = load_order_file(entry->d_name);
-		const json_t *network;
-		size_t i;
 
-		json_array_foreach(json_object_get(order, "networks"), i, network)
+		JSON_EACH(network, json_object_get(order, "networks"))
 			index_network_names(network);
 	}
 }

@@ -68,12 +68,9 @@ int sandbox_find_dns_route(const struct docker_endpoint *record, int netns, stru
 static void set_cni_result_sandbox(struct cache_entry *entry, const char *path,
 				   const char *container_ifname)
 {
-	json_t *iface;
-	size_t i;
-
 	free(entry->netns_path);
 	entry->netns_path = xstrdup(path);
-	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface)
+	JSON_EACH(iface, json_object_get(entry->result, "interfaces"))
 		if (json_object_get(iface, "sandbox")) {
 			json_object_set_new(iface, "sandbox", json_string(path));
 			json_object_set_new(iface, "name", json_string(container_ifname));
@@ -101,14 +98,13 @@ static json_t *make_subnet_route(const struct docker_endpoint *record)
 static void replace_cni_result_routes(const struct docker_endpoint *record, json_t *result)
 {
 	const char separator = ip_is_set(&record->ipv4.addr) ? '.' : ':';
-	const json_t *ip, *gateway = NULL;
+	const json_t *gateway = NULL;
 	const struct ip_net dns_route = driver_get_dns_route(record);
 	json_t *routes;
-	size_t i;
 
 	if (json_array_size(json_object_get(result, "routes")) == 0)
 		return;
-	json_array_foreach(json_object_get(result, "ips"), i, ip)
+	JSON_EACH(ip, json_object_get(result, "ips"))
 		if (!gateway && strchr(json_text(ip, "gateway"), separator))
 			gateway = json_object_get(ip, "gateway");
 	routes = json_array();

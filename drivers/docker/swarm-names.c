@@ -42,7 +42,7 @@ static bool is_stack_from_image(const char *dockerd_socket,
 	AUTO_JSON json_t *labels =
 		engine_image_parse_labels(dockerd_get_json(dockerd_socket, api_path));
 
-	return strcmp(json_text(labels, STACK_LABEL), stack) == 0;
+	return json_text_is(labels, STACK_LABEL, stack);
 }
 
 void swarm_names_add(const char *dockerd_socket, const struct engine_container *container,

@@ -31,6 +31,7 @@
 #include "lib/base/file-watch.h"
 #include "lib/base/file.h"
 #include "lib/base/json-lenient.h"
+#include "lib/base/json.h"
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
@@ -99,10 +100,9 @@ static void refresh_spare_guards(const struct driver *d)
 static struct engine_container_list *inspect_containers(const json_t *ids, const void *ctx)
 {
 	const struct driver *d = ctx;
-	json_t *all = json_array(), *id;
-	size_t i;
+	json_t *all = json_array();
 
-	json_array_foreach(ids, i, id) {
+	JSON_EACH(id, ids) {
 		AUTO_FREE char *api_path = xasprintf("/containers/%s/json", json_string_value(id));
 
 		(void)json_array_append_new(all, dockerd_get_json(d->dockerd_socket, api_path));

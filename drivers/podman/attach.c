@@ -13,6 +13,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/cni/result.h"
 #include "drivers/podman/plugin.h"
 
@@ -37,7 +38,7 @@ json_t *netavark_format_status(const json_t *attach_report)
 	enum cni_version v = CNI_1_0_0;
 	json_t *subnets;
 
-	(void)cni_version_parse(json_string_value(json_object_get(result, "cniVersion")), &v);
+	(void)cni_version_parse(json_text_or(result, "cniVersion", NULL), &v);
 	if (cni_result_from_json(&root, v, &res, NULL) < 0)
 		return NULL;
 	subnets = json_array();
@@ -52,9 +53,8 @@ json_t *netavark_format_status(const json_t *attach_report)
 	return json_pack("{s:o, s:o, s:{s:{s:O, s:o}}}", "dns_search_domains",
 			 strings_to_json(res.dns.search), "dns_server_ips",
 			 strings_to_json(res.dns.nameservers), "interfaces",
-			 json_string_value(json_object_get(attach_report, "Interface")),
-			 "mac_address", json_object_get(attach_report, "MacAddress"), "subnets",
-			 subnets);
+			 json_text_or(attach_report, "Interface", NULL), "mac_address",
+			 json_object_get(attach_report, "MacAddress"), "subnets", subnets);
 }
 
 /* ---- the bridge ---------------------------------------------------------- */

@@ -23,11 +23,6 @@
 
 #define BRIDGE_NAME "com.docker.network.bridge.name"
 
-static bool is_json_key_true(const json_t *doc, const char *key)
-{
-	return json_is_true(json_object_get(doc, key));
-}
-
 static const char *get_ipam_driver(const json_t *doc)
 {
 	return json_text(json_object_get(doc, "ipam_options"), "driver");
@@ -49,9 +44,8 @@ int netavark_refuse_join_settings(const json_t *doc, const char *name, struct er
 	    json_array_size(json_object_get(doc, "subnets")) == 0 &&
 	    json_array_size(json_object_get(doc, "routes")) == 0 &&
 	    json_array_size(json_object_get(doc, "network_dns_servers")) == 0 &&
-	    !has_ipam_driver(doc) && !is_json_key_true(doc, "internal") &&
-	    !is_json_key_true(doc, "ipv6_enabled") &&
-	    !json_string_value(json_object_get(doc, "network_interface")))
+	    !has_ipam_driver(doc) && !json_flag(doc, "internal") &&
+	    !json_flag(doc, "ipv6_enabled") && !json_text_or(doc, "network_interface", NULL))
 		return 0;
 
 	r = err_cni(e, CNI_E_CONFIG, "-o network=%s: all settings come from network %s", name,
@@ -123,11 +117,9 @@ static bool is_option_of_driver(const char *key, const char *driver)
 static int refuse_options_of_other_drivers(const json_t *doc, struct err *e)
 {
 	static const char *const drivers[] = { "macvlan", "overlay" };
-	const json_t *value;
-	const char *key;
 	int r;
 
-	json_object_foreach(json_object_get(doc, "options"), key, value)
+	JSON_EACH_MEMBER(key, value, json_object_get(doc, "options"))
 		for (size_t i = 0; i < ARRAY_SIZE(drivers); i++)
 			if (strcmp(key, "mode") != 0 && !is_option_of_driver(key, "bridge") &&
 			    is_option_of_driver(key, drivers[i])) {
@@ -227,10 +219,7 @@ static int move_dns_servers_to_option(json_t *doc, struct err *e)
 /* Podman stores @doc, whose options must follow what driver_options_normalize() has done. */
 static void store_normalized_options(json_t *doc, json_t *given_options, const struct network *net)
 {
-	const json_t *value;
-	const char *key;
-
-	json_object_foreach(given_options, key, value) {
+	JSON_EACH_MEMBER(key, value, given_options) {
 		const struct network_pair *renamed = driver_option_find(net, key);
 
 		if (network_pairs_get(&net->options, key))
@@ -300,7 +289,7 @@ static void choose_gateway(json_t *doc, struct network *net)
 
 int netavark_handle_network_create(const struct host_conf *host_conf, json_t *doc, struct err *e)
 {
-	const bool wants_ipv6 = is_json_key_true(doc, "ipv6_enabled");
+	const bool wants_ipv6 = json_flag(doc, "ipv6_enabled");
 	const char *referenced_network = netavark_get_joined_network(doc);
 	AUTO(network_request_clear) struct network_request request = { .creator = CREATOR_PODMAN };
 	AUTO(network_clear) struct network reparsed = { 0 };
@@ -331,7 +320,7 @@ int netavark_handle_network_create(const struct host_conf *host_conf, json_t *do
 	net->ipv6 = net->ipv6 || wants_ipv6;
 	/* netavark_parse_settings() has read -o dns=. */
 	if (!json_object_get(json_object_get(doc, "options"), "dns"))
-		net->has_dns = is_json_key_true(doc, "dns_enabled");
+		net->has_dns = json_flag(doc, "dns_enabled");
 	if (net->bridge_or_parent)
 		network_pairs_set(&net->options, BRIDGE_NAME, net->bridge_or_parent);
 	choose_gateway(doc, net);

@@ -21,6 +21,7 @@
 #include "lib/base/escape.h"
 #include "lib/base/file.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/names/zone-file.h"
@@ -138,8 +139,6 @@ static int parse_network_options(const struct jnode *root, struct request *reque
 {
 	struct jnode options, extra_options;
 	struct endpoint_spec *spec;
-	const char *key;
-	json_t *value;
 	int r = endpoint_specs_add(&request->spec, request->net->name, e);
 
 	if (r < 0)
@@ -148,7 +147,7 @@ static int parse_network_options(const struct jnode *root, struct request *reque
 	if (!jn_get(root, "network_options", &options))
 		return jn_error(root, e, "network_options are missing");
 	if (jn_get(&options, "options", &extra_options))
-		json_object_foreach(extra_options.json, key, value) {
+		JSON_EACH_MEMBER(key, value, extra_options.json) {
 			r = err_cni(e, CNI_E_FIELD, "option %s of --network is not supported", key);
 			return err_advise(e, r, ": ", "set options with podman network create");
 		}

@@ -18,6 +18,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/port-mapping.h"
 #include "lib/kernel/netns.h"
 #include "drivers/podman/plugin.h"
@@ -51,7 +52,7 @@ int rootless_create_network(json_t *doc, struct err *e)
 	r = users_daemon_call("network", json_pack("{s:s}", "network", name), -1, &net, e);
 	if (r < 0)
 		return err_wrap(e, r, "-o network=%s is not one of your own networks", name);
-	if (json_is_true(json_object_get(net, "DNS"))) {
+	if (json_flag(net, "DNS")) {
 		r = netavark_refuse_disabled_dns(doc, name, e);
 		if (r < 0)
 			return r;
@@ -106,7 +107,7 @@ static int add_port_params(json_t *params, const json_t *doc, struct err *e)
 int rootless_attach_container(const char *netns, const json_t *doc, json_t **ret, struct err *e)
 {
 	const json_t *options = json_object_get(doc, "network_options");
-	const char *name = json_string_value(json_object_get(doc, "container_name"));
+	const char *name = json_text_or(doc, "container_name", NULL);
 	AUTO_JSON json_t *params =
 				 json_pack("{s:s}", "network", request_get_referenced_network(doc)),
 			 *row = NULL;

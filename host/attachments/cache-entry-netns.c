@@ -22,7 +22,7 @@
 static bool may_use_host_netns(const struct cache_entry *entry)
 {
 	const json_t *plugin = json_array_get(json_object_get(entry->add_conflist, "plugins"), 0);
-	const char *type = json_string_value(json_object_get(plugin, "type"));
+	const char *type = json_text_or(plugin, "type", NULL);
 
 	return !type || strcmp(type, "host") == 0;
 }
@@ -67,10 +67,8 @@ static bool netns_awaits_first_process(const struct cache_entry *entry)
 static struct netns_identity get_netns_identity(const struct cache_entry *entry)
 {
 	return (struct netns_identity){
-		.inode = (uint64_t)json_integer_value(
-			json_object_get(entry->heddle_metadata, "netns")),
-		.cookie = (uint64_t)json_integer_value(
-			json_object_get(entry->heddle_metadata, "cookie")),
+		.inode = (uint64_t)json_int(entry->heddle_metadata, "netns"),
+		.cookie = (uint64_t)json_int(entry->heddle_metadata, "cookie"),
 	};
 }
 

@@ -8,6 +8,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 
@@ -164,7 +165,7 @@ static bool plugin_has_capability(const struct chain_plugin *plugin, const char 
 	struct jnode root = jn_root(plugin->conf), capabilities;
 
 	return jn_get(&root, "capabilities", &capabilities) &&
-	       json_is_true(json_object_get(capabilities.json, capability));
+	       json_flag(capabilities.json, capability);
 }
 
 bool conflist_has_capability(const struct conflist *conf, const char *capability)
@@ -184,14 +185,13 @@ json_t *conflist_build_plugin_config(const struct conflist *conf, size_t i,
 {
 	const struct chain_plugin *plugin = &conf->plugins[i];
 	AUTO_JSON json_t *runtime = json_object();
-	json_t *doc = json_copy(plugin->conf), *value;
-	const char *key;
+	json_t *doc = json_copy(plugin->conf);
 
 	(void)json_object_set_new(doc, "name", json_string(conf->name));
 	(void)json_object_set_new(doc, "cniVersion", json_string(cni_version_str(version)));
 	if (input->prev_result)
 		(void)json_object_set(doc, "prevResult", input->prev_result);
-	json_object_foreach(input->capability_args, key, value)
+	JSON_EACH_MEMBER(key, value, input->capability_args)
 		if (plugin_has_capability(plugin, key))
 			(void)json_object_set(runtime, key, value);
 	if (json_object_size(runtime) > 0)
@@ -228,10 +228,8 @@ json_t *cni_args_to_json(const char *text)
 char *cni_args_from_json(const json_t *args)
 {
 	char *text = xstrdup("");
-	const json_t *pair;
-	size_t i;
 
-	json_array_foreach(args, i, pair) {
+	JSON_EACH(pair, args) {
 		AUTO_FREE char *before = text;
 		const char *key = json_string_value(json_array_get(pair, 0));
 		const char *value = json_string_value(json_array_get(pair, 1));

@@ -18,13 +18,11 @@
 static bool has_veth_peer(const struct cache_entry *entry, int netns)
 {
 	AUTO(nl_closep) struct nl *host_nl = NULL;
-	const json_t *iface;
-	size_t i;
 	int id;
 
 	if (nl_open(NETLINK_ROUTE, &host_nl, NULL) < 0)
 		return false;
-	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface) {
+	JSON_EACH(iface, json_object_get(entry->result, "interfaces")) {
 		uint8_t mac[MAC_LEN];
 		struct link link;
 
@@ -58,8 +56,6 @@ static bool had_veth_peer(const struct cache_entry *entry, int netns)
 bool cri_dockerd_accept_entry(struct cache_entry *entry, const char *netns_path)
 {
 	AUTO_FD int netns = netns_open(netns_path, NULL);
-	json_t *iface;
-	size_t i;
 
 	if (netns < 0)
 		return false;
@@ -68,7 +64,7 @@ bool cri_dockerd_accept_entry(struct cache_entry *entry, const char *netns_path)
 	if (!had_veth_peer(entry, netns))
 		return false;
 	*entry->netns_path = '\0';
-	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface)
+	JSON_EACH(iface, json_object_get(entry->result, "interfaces"))
 		if (*json_text(iface, "sandbox"))
 			json_object_set_new(iface, "sandbox", json_string(""));
 

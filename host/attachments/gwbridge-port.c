@@ -28,10 +28,7 @@ static const struct link *find_link(const struct link_list *links, const char *n
 static const struct link *find_host_veth(const struct cache_entry *entry,
 					 const struct link_list *links)
 {
-	const json_t *interface;
-	size_t i;
-
-	json_array_foreach(json_object_get(entry->result, "interfaces"), i, interface) {
+	JSON_EACH(interface, json_object_get(entry->result, "interfaces")) {
 		const struct link *link = find_link(links, json_text(interface, "name"));
 
 		if (!*json_text(interface, "sandbox") && link && link->peer_netns_id >= 0)

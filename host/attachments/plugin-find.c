@@ -11,6 +11,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/build-id.h"
+#include "lib/base/json.h"
 #include "lib/cni/exec.h"
 
 int plugin_find(const struct host_conf *host_conf, const char *type, char ret[PATH_MAX],
@@ -53,9 +54,8 @@ int plugin_query_cni_versions(const struct host_conf *host_conf, const char *typ
 	};
 	AUTO_FREE char *text = NULL;
 	AUTO_JSON json_t *doc = NULL;
-	const json_t *item;
 	enum cni_version v;
-	size_t len, i;
+	size_t len;
 	int r;
 
 	r = exec_plugin(&exec, &text, &len, e);
@@ -65,7 +65,7 @@ int plugin_query_cni_versions(const struct host_conf *host_conf, const char *typ
 	if (r < 0)
 		return err_wrap(e, r, "output of %s for VERSION", type);
 	memset(ret, 0, sizeof(bool[CNI_N_VERSIONS]));
-	json_array_foreach(json_object_get(doc, "supportedVersions"), i, item) {
+	JSON_EACH(item, json_object_get(doc, "supportedVersions")) {
 		if (json_is_string(item) && cni_version_parse(json_string_value(item), &v) == 0)
 			ret[v] = true;
 	}

@@ -24,6 +24,7 @@
 #include "lib/base/file.h"
 #include "lib/base/ip.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/result.h"
@@ -530,14 +531,13 @@ void resolv_conf_mount_in_container(const struct host_conf *host_conf, const cha
 static void print_dns_config(FILE *f, const json_t *dns)
 {
 	const json_t *servers = json_object_get(dns, "nameservers");
-	const json_t *search = json_object_get(dns, "search"), *item;
-	size_t i;
+	const json_t *search = json_object_get(dns, "search");
 
-	json_array_foreach(servers, i, item)
+	JSON_EACH(item, servers)
 		fprintf(f, "nameserver %s\n", json_string_value(item));
-	json_array_foreach(search, i, item)
+	JSON_EACH_AT(i, item, search)
 		fprintf(f, "%s%s", i ? " " : "search ", json_string_value(item));
-	fputs(i ? "\n" : "", f);
+	fputs(json_array_size(search) > 0 ? "\n" : "", f);
 }
 
 int resolv_conf_append_rootless(const char *netns, const json_t *dns, struct err *e)

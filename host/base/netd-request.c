@@ -8,6 +8,7 @@
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/cni/netd-client.h"
 
 int netd_request_send(const struct host_conf *host_conf, const char *method, json_t *params,
@@ -38,13 +39,11 @@ int netd_list_rows(const struct host_conf *host_conf, const char *method, const 
 {
 	AUTO_JSON json_t *response = NULL;
 	AUTO_JSON json_t *rows = json_array();
-	const json_t *item;
-	size_t i;
 	int r = netd_request_send(host_conf, method, json_object(), NETD_REQUEST_MS, &response, e);
 
 	if (r < 0)
 		return r;
-	json_array_foreach(json_object_get(response, array_key), i, item) {
+	JSON_EACH(item, json_object_get(response, array_key)) {
 		(void)json_array_append_new(rows, row_of(item));
 	}
 	*ret = MOVE_PTR(rows);

@@ -6,11 +6,12 @@
 #include <jansson.h>
 
 #include "lib/base/ip.h"
+#include "lib/base/json.h"
 
 /* Whether @port is published at the host's address @ip.  Its "hostIP" is an address or a CIDR. */
 static inline bool service_port_covers_address(const json_t *port, const struct ip_addr *ip)
 {
-	const char *text = json_string_value(json_object_get(port, "hostIP"));
+	const char *text = json_text_or(port, "hostIP", NULL);
 	struct ip_net net;
 
 	if (!text)

@@ -4,7 +4,6 @@
 
 #include <fcntl.h>
 #include <signal.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
 #include <sys/prctl.h>
@@ -55,11 +54,11 @@ static bool parse_event(enum engine engine, const json_t *json, bool is_history,
 	const bool is_docker = engine == ENGINE_DOCKER;
 	const json_t *actor = json_object_get(json, "Actor");
 	const json_t *attributes = json_object_get(actor, "Attributes");
-	const time_t at = json_integer_value(json_object_get(json, "time"))
+	const time_t at = json_int(json, "time")
 				  ?: engine_container_parse_time(json_text(json, "Time"));
 	const json_int_t status =
 		is_docker ? decimal_parse(json_text(attributes, "exitCode"), 0, INT32_MAX)
-			  : json_integer_value(json_object_get(json, "ContainerExitCode"));
+			  : json_int(json, "ContainerExitCode");
 
 	*ret = (struct event){ .exit_status = (int)MAX(status, 0),
 			       .at_ms =
@@ -68,11 +67,10 @@ static bool parse_event(enum engine engine, const json_t *json, bool is_history,
 	snprintf(ret->name, sizeof(ret->name), "%s",
 		 is_docker ? json_text(attributes, "name") : json_text(json, "Name"));
 	for (size_t i = 0; i < ARRAY_SIZE(actions); i++)
-		if (strcmp(json_text(json, is_docker ? "Action" : "Status"),
-			   actions[i][!is_docker]) == 0)
+		if (json_text_is(json, is_docker ? "Action" : "Status", actions[i][!is_docker]))
 			ret->action = actions[i][0];
 
-	return ret->action && strcmp(json_text(json, "Type"), "container") == 0;
+	return ret->action && json_text_is(json, "Type", "container");
 }
 
 /* Podman 5 logs no event for a stop, and has it only in the container's state. */
@@ -108,7 +106,7 @@ static void add_events(enum engine engine, FILE *stream, bool is_history, struct
 		    !json_object_get(stopped, event.id))
 			(void)json_object_set_new(stopped, event.id,
 						  json_boolean(is_stopped_by_podman(event.id)));
-		if (event.exit_status && json_is_true(json_object_get(stopped, event.id))) {
+		if (event.exit_status && json_flag(stopped, event.id)) {
 			event.action = "stop";
 			ring->events[n++ % RING_SIZE] = event;
 		}

@@ -52,7 +52,7 @@ static int release_stale_lease(const struct inventory_endpoint *ep, const json_t
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	if (ip_parse(name, &ip) < 0 || fstatat(store.dir_fd, name, &st, 0) < 0 ||
-	    stat_mtime_ns(&st) != json_integer_value(json_object_get(resource, "made")))
+	    stat_mtime_ns(&st) != json_int(resource, "made"))
 		return 0;
 	r = lease_owner_init(&owner, ep->container_id, ep->ifname, e);
 	if (r == 0)
@@ -73,12 +73,10 @@ static int remove_tagged_resources(struct inventory_endpoint *ep, struct err *e)
 						.container_id = ep->container_id,
 						.ifname = ep->ifname,
 						.owner = &owner };
-	const json_t *resource;
 	struct link link;
 	struct err step_error;
 	bool may_release_leases;
 	int r, n_released;
-	size_t i;
 
 	/* With a truncated tag, only the key is known. */
 	memcpy(owner.tag, ep->owner_tag_key, OWNER_KEY_LEN);
@@ -86,8 +84,8 @@ static int remove_tagged_resources(struct inventory_endpoint *ep, struct err *e)
 	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
-	json_array_foreach(ep->host_resources, i, resource)
-		if (strcmp(json_text(resource, "kind"), "interface") == 0 &&
+	JSON_EACH(resource, ep->host_resources)
+		if (json_text_is(resource, "kind", "interface") &&
 		    link_get(route_nl, json_text(resource, "name"), &link, NULL) == 0 &&
 		    owner_tag_matches(&owner, link.alias, strlen(link.alias)))
 			r = err_keep_first(r, e, link_del_async(route_nl, link.index, &step_error),
@@ -105,8 +103,8 @@ static int remove_tagged_resources(struct inventory_endpoint *ep, struct err *e)
 		owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
 		r = err_keep_first(r, e, tuning_backup_remove(&backup, &step_error), &step_error);
 	}
-	json_array_foreach(ep->host_resources, i, resource)
-		if (may_release_leases && strcmp(json_text(resource, "kind"), "lease") == 0)
+	JSON_EACH(resource, ep->host_resources)
+		if (may_release_leases && json_text_is(resource, "kind", "lease"))
 			r = err_keep_first(r, e, release_stale_lease(ep, resource, &step_error),
 					   &step_error);
 
@@ -247,11 +245,9 @@ static bool needs_plugin_gc(const struct host_conf *host_conf, const struct netw
 		" bridge ptp macvlan portmap firewall tuning bandwidth sbr "
 		"loopback none host ";
 	bool is_tagged = true;
-	const json_t *plugin;
-	size_t i;
 
 	*all_plugins_are_heddle = true;
-	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin) {
+	JSON_EACH(plugin, json_object_get(net->conflist, "plugins")) {
 		const char *type = json_text(plugin, "type");
 		const char *ipam = json_text(json_object_get(plugin, "ipam"), "type");
 

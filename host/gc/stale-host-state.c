@@ -66,14 +66,10 @@ struct firewall_scan {
 /* Whether any plugin config within @conf selects the iptables backend. */
 static bool uses_iptables_backend(const json_t *conf)
 {
-	const json_t *value;
-	const char *key;
-	size_t i;
-
-	json_array_foreach(conf, i, value)
+	JSON_EACH(value, conf)
 		if (uses_iptables_backend(value))
 			return true;
-	json_object_foreach((json_t *)conf, key, value)
+	JSON_EACH_MEMBER(key, value, (json_t *)conf)
 		if (uses_iptables_backend(value) ||
 		    ((strcmp(key, "backend") == 0 || strcmp(key, "ipMasqBackend") == 0) &&
 		     json_is_string(value) && strcmp(json_string_value(value), "iptables") == 0))
@@ -86,12 +82,8 @@ static bool uses_iptables_backend(const json_t *conf)
 static bool has_gc_candidate(const json_t *list, const char *network, const char *key,
 			     const char *value)
 {
-	const json_t *item;
-	size_t i;
-
-	json_array_foreach(list, i, item)
-		if (strcmp(json_text(item, "network"), network) == 0 &&
-		    strcmp(json_text(item, key), value) == 0)
+	JSON_EACH(item, list)
+		if (json_text_is(item, "network", network) && json_text_is(item, key, value))
 			return true;
 
 	return false;
@@ -194,8 +186,6 @@ static int scan_firewalld_zones(const struct firewall_scan *s, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nft = NULL;
 	AUTO_JSON json_t *zones = json_pack("{s:b}", DEFAULT_ZONE, 1);
-	const char *zone;
-	json_t *value;
 	int r = nl_open(NETLINK_NETFILTER, &nft, e);
 
 	if (r == 0)
@@ -206,12 +196,14 @@ static int scan_firewalld_zones(const struct firewall_scan *s, struct err *e)
 		return r < 0 ? r : 0;
 	}
 	for (size_t i = 0; i < s->store->n_networks; i++) {
-		zone = conflist_get_firewall(s->store->networks[i].conflist).firewalld_zone;
+		const char *zone =
+			conflist_get_firewall(s->store->networks[i].conflist).firewalld_zone;
+
 		if (*zone)
 			(void)json_object_set_new(zones, zone, json_true());
 	}
 	r = 0;
-	json_object_foreach(zones, zone, value)
+	JSON_EACH_MEMBER(zone, value, zones)
 		if (r == 0)
 			r = scan_firewalld_zone(s, zone, e);
 
@@ -252,15 +244,13 @@ static int find_stale_firewall_rules(const struct host_conf *host_conf, const st
 	const struct firewall_scan s = { .host_conf = host_conf,
 					 .store = store,
 					 .candidates = candidates };
-	json_t *item;
-	size_t i;
 	int r;
 
 	/*
 	 * Ignore errors: what iptables cannot list it cannot remove, and the plugins' GC reports
 	 * that.
 	 */
-	for (i = 0; i < store->n_networks; i++)
+	for (size_t i = 0; i < store->n_networks; i++)
 		if (uses_iptables_backend(
 			    json_object_get(store->networks[i].conflist, "plugins"))) {
 			(void)iptables_cleanup_each_family(scan_iptables_rules, &s, NULL);
@@ -275,7 +265,7 @@ static int find_stale_firewall_rules(const struct host_conf *host_conf, const st
 	 * owner.
 	 */
 	r = inventory_load_attachments(host_conf, store, &inventory, e);
-	json_array_foreach(candidates, i, item)
+	JSON_EACH(item, candidates)
 		if (r == 0 && !is_gc_candidate_in_use(&inventory, item))
 			(void)json_array_append(stale, item);
 
@@ -570,12 +560,10 @@ int gc_removed_cluster_networks(const struct host_conf *host_conf, struct err *e
 	AUTO_FD int lock = store_lock_for_reading(host_conf, e);
 	int r = lock < 0 ? lock : store_load_skip_bridge_subnet(host_conf, &s, e), result;
 	struct err why;
-	json_t *conf;
-	size_t i;
 
 	if (r == 0)
 		applied_config_remove_stale(host_conf, &s, conflists);
-	json_array_foreach(conflists, i, conf) {
+	JSON_EACH(conf, conflists) {
 		AUTO(network_clear) struct network net = { 0 };
 
 		if (network_from_conflist(conf, "", &net, NULL) < 0 ||

@@ -9,6 +9,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/netd-client.h"
@@ -44,7 +45,7 @@ static bool podman_runs_check(const struct engine_container *container, json_t *
 	}
 
 	/* The first check runs when the container starts. */
-	return now - json_integer_value(json_object_get(history, "progressAt")) <
+	return now - json_int(history, "progressAt") <
 	       (has_run ? check->interval_ms : 0) + timeout + CHECK_DELAY_MS;
 }
 
@@ -95,12 +96,11 @@ static json_t *select_due_containers(struct health_reporter *h, const json_t *li
 	AUTO_JSON json_t *before = MOVE_PTR(h->history_by_container_id);
 	json_t *netd_statuses = json_object_get(list, "containers");
 	json_t *lacking = json_object_get(list, "lackImage");
-	json_t *ids = json_array(), *status;
-	const char *id;
+	json_t *ids = json_array();
 
 	h->history_by_container_id = json_object();
 	(void)json_object_update_missing(netd_statuses, lacking);
-	json_object_foreach(netd_statuses, id, status) {
+	JSON_EACH_MEMBER(id, status, netd_statuses) {
 		json_t *history;
 
 		if (cni_validate_id(id, "", CNI_E_CONFIG, NULL) < 0)
@@ -109,9 +109,8 @@ static json_t *select_due_containers(struct health_reporter *h, const json_t *li
 		(void)json_object_set_new(h->history_by_container_id, id, history);
 		/* netd has another status if the container or netd has started again. */
 		if (!json_equal(status, json_object_get(history, "status")) ||
-		    clock_ms() >= json_integer_value(json_object_get(history, "due")) ||
-		    (json_object_get(lacking, id) &&
-		     !json_is_true(json_object_get(history, "failed"))) ||
+		    clock_ms() >= json_int(history, "due") ||
+		    (json_object_get(lacking, id) && !json_flag(history, "failed")) ||
 		    (changed_id && strcmp(id, changed_id) == 0))
 			(void)json_array_append_new(ids, json_string(id));
 	}
@@ -130,7 +129,7 @@ static json_t *update_history(const struct health_reporter *h,
 	json_t *history = json_object_get(h->history_by_container_id, id);
 	const struct engine_container *container = engine_container_list_find(inspections, id);
 	const bool has_failed = !container && !(inspections && h->gets_other_engines_ids);
-	const bool had_failed = json_is_true(json_object_get(history, "failed"));
+	const bool had_failed = json_flag(history, "failed");
 	const int64_t now = clock_ms(), interval = container ? container->health.interval_ms : 0;
 	const char *status =
 		engine_health_get_status(container, history, engine_health_has_timers(), now);
@@ -169,27 +168,23 @@ int health_reporter_run(struct health_reporter *h, const char *changed_id)
 	AUTO_JSON json_t *ids = select_due_containers(h, list, changed_id);
 	AUTO(engine_container_list_freep) struct engine_container_list *inspections = NULL;
 	AUTO_JSON json_t *results = json_object(), *images = json_object();
-	const json_t *item;
 	int64_t wait_ms = LIST_MS;
-	const char *id;
-	size_t i;
 
 	if (json_array_size(ids) > 0)
 		inspections = h->inspect(ids, h->ctx);
-	json_array_foreach(ids, i, item) {
-		const struct engine_container *container;
+	JSON_EACH(item, ids) {
+		const char *id = json_string_value(item);
+		const struct engine_container *container =
+			engine_container_list_find(inspections, id);
 
-		id = json_string_value(item);
-		container = engine_container_list_find(inspections, id);
 		(void)json_object_set(results, id, update_history(h, inspections, id));
 		if (container || (inspections && h->gets_other_engines_ids))
 			(void)json_object_set_new(images, id, describe_image(container));
 	}
 	if (json_object_size(results) > 0)
 		json_decref(exchange_with_netd(h, results, images));
-	json_object_foreach(h->history_by_container_id, id, item)
-		wait_ms =
-			MIN(wait_ms, json_integer_value(json_object_get(item, "due")) - clock_ms());
+	JSON_EACH_MEMBER(id, item, h->history_by_container_id)
+		wait_ms = MIN(wait_ms, json_int(item, "due") - clock_ms());
 
 	return (int)MAX(wait_ms, INSPECT_MIN_MS / 2);
 }

@@ -13,6 +13,7 @@
 #include "host/inventory/search-twins.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/firewall/ports/dnat.h"
@@ -379,8 +380,7 @@ static void add_lookup(struct report *report, const struct allow_log_entry *look
 static void suggest_names_without_ports(struct report *report, size_t first_row)
 {
 	for (size_t i = first_row; i < json_array_size(report->rows); i++) {
-		const char *name =
-			json_string_value(json_object_get(json_array_get(report->rows, i), "Name"));
+		const char *name = json_text_or(json_array_get(report->rows, i), "Name", NULL);
 		struct allow_entry entry;
 
 		if (!has_name(&report->suggested, name, NULL) && parse_plain_name(name, &entry))

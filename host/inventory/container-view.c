@@ -142,11 +142,9 @@ static json_t *format_outside_ports(const struct inventory_endpoint *ep)
 				: NULL;
 	AUTO_JSON json_t *outside = json_array();
 	struct ip_addr default_ip = { 0 };
-	json_t *item;
-	size_t i;
 
 	(void)ip_parse(json_text(portmap, "hostIP"), &default_ip);
-	json_array_foreach(carries_ports(ep) ? ep->ports : NULL, i, item) {
+	JSON_EACH(item, carries_ports(ep) ? ep->ports : NULL) {
 		const struct jnode entry = jn_root(item);
 		struct port_mapping port;
 		const struct ip_addr *ip;
@@ -168,14 +166,12 @@ static json_t *format_outside_ports(const struct inventory_endpoint *ep)
  */
 static bool has_unused_gateway(const struct inventory_endpoint *ep, uint8_t family)
 {
-	const json_t *ip;
 	struct ip_addr gateway;
-	size_t i;
 
 	if (!ep->cache_entry || (!ep->engine_container_id &&
 				 !conflist_get_firewall(ep->cache_entry->add_conflist).is_internal))
 		return false;
-	json_array_foreach(json_object_get(ep->cache_entry->result, "ips"), i, ip)
+	JSON_EACH(ip, json_object_get(ep->cache_entry->result, "ips"))
 		if (ip_parse(json_text(ip, "gateway"), &gateway) == 0 && gateway.family == family)
 			return true;
 

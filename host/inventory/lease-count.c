@@ -13,6 +13,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
@@ -99,12 +100,8 @@ static size_t list_distinct_subnets(const struct host_local_conf *conf, struct l
 /* Returns the first plugin that uses host-local IPAM, or NULL. */
 static json_t *find_host_local_plugin(const struct network *net)
 {
-	json_t *plugin;
-	size_t i;
-
-	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin) {
-		const char *type =
-			json_string_value(json_object_get(json_object_get(plugin, "ipam"), "type"));
+	JSON_EACH(plugin, json_object_get(net->conflist, "plugins")) {
+		const char *type = json_text_or(json_object_get(plugin, "ipam"), "type", NULL);
 
 		if (type && strcmp(type, "host-local") == 0)
 			return plugin;

@@ -15,6 +15,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
+#include "lib/base/json.h"
 #include "lib/cni/container-name.h"
 #include "lib/kernel/nl.h"
 #include "lib/names/zone-file.h"
@@ -104,12 +105,9 @@ static json_t *network_ipam_json(const struct network *net)
 {
 	const char *driver = "default"; /* Docker's name for host-local */
 	AUTO_JSON json_t *subnets = json_array();
-	const json_t *plugin;
-	size_t i;
 
-	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin) {
-		const char *type =
-			json_string_value(json_object_get(json_object_get(plugin, "ipam"), "type"));
+	JSON_EACH(plugin, json_object_get(net->conflist, "plugins")) {
+		const char *type = json_text_or(json_object_get(plugin, "ipam"), "type", NULL);
 
 		if (type && *type && strcmp(type, "host-local") != 0) {
 			driver = type;
@@ -118,7 +116,7 @@ static json_t *network_ipam_json(const struct network *net)
 	}
 
 	/* Unset values are included: templates read the same keys of every subnet. */
-	for (i = 0; i < net->n_subnets; i++) {
+	for (size_t i = 0; i < net->n_subnets; i++) {
 		const struct network_subnet *s = &net->subnets[i];
 		bool has_range = ip_is_set(&s->ip_range_cidr.addr),
 		     has_gateway = ip_is_set(&s->gateway);
@@ -226,8 +224,6 @@ json_t *network_json_inspect(const struct network *net,
 						    string_or_empty(net->conflist_path));
 	AUTO_JSON json_t *subnets = json_object();
 	char subnet[IP_NET_STRLEN], hidden[16];
-	const char *key;
-	json_t *value;
 
 	for (size_t i = 0; i < n_counts; i++)
 		(void)json_object_set_new(subnets, ip_net_str(&counts[i].subnet, subnet),
@@ -242,7 +238,7 @@ json_t *network_json_inspect(const struct network *net,
 				  json_pack("{s:{s:O}}", "IPAM", "Subnets", subnets));
 	if (verbose)
 		(void)json_object_set(doc, "Heddle", heddle_fields);
-	json_object_foreach(heddle_fields, key, value) { /* hidden keys, for templates only */
+	JSON_EACH_MEMBER(key, value, heddle_fields) { /* hidden keys, for templates only */
 		snprintf(hidden, sizeof(hidden), ".%s", key);
 		(void)json_object_set(doc, hidden, value);
 	}

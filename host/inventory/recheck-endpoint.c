@@ -31,22 +31,19 @@ bool inventory_has_newer_cni_add(const struct attachment_inventory *inv, const c
 /* Whether a lease was rewritten since the listing, as by the ADD of a third-party plugin. */
 static bool has_new_lease(const struct inventory_endpoint *ep)
 {
-	const json_t *resource;
 	struct stat st;
-	size_t i;
 
-	json_array_foreach(ep->host_resources, i, resource) {
+	JSON_EACH(resource, ep->host_resources) {
 		AUTO_FREE char *path = NULL;
 		char content[LEASE_TEXT_MAX + 1];
 		struct lease_text text;
 		int len;
 
-		if (strcmp(json_text(resource, "kind"), "lease") != 0)
+		if (!json_text_is(resource, "kind", "lease"))
 			continue;
 		path = xasprintf("%s/%s/%s", json_text(resource, "where"), ep->network,
 				 json_text(resource, "name"));
-		if (stat(path, &st) < 0 ||
-		    stat_mtime_ns(&st) == json_integer_value(json_object_get(resource, "made")))
+		if (stat(path, &st) < 0 || stat_mtime_ns(&st) == json_int(resource, "made"))
 			continue;
 		len = lease_file_read(AT_FDCWD, path, content, NULL);
 		if (len >= 0 && lease_text_parse(content, (size_t)len, &text) &&

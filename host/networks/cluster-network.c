@@ -75,7 +75,7 @@ int cluster_network_create(const struct host_conf *host_conf, const struct netwo
 	notice_wait_begin("the cluster's other hosts");
 	r = netd_call(netd, "network.create", params, TIMEOUT_MS, &response, e);
 	notice_wait_end();
-	warning = json_string_value(json_object_get(response, "warning"));
+	warning = json_text_or(response, "warning", NULL);
 	if (warning)
 		notice_warn_text(warning, json_text(response, "advice"));
 
@@ -105,19 +105,18 @@ bool cluster_network_is_gone(const struct host_conf *host_conf, const struct net
 {
 	const char *id = json_text(json_object_get(net->conflist, "heddle"), "netd");
 	AUTO_JSON json_t *status = NULL, *list = NULL;
-	const json_t *cluster, *item;
-	size_t i;
+	const json_t *cluster;
 
 	if (netd_request_send(host_conf, "status", json_object(), LIST_MS, &status, NULL) < 0 ||
 	    netd_request_send(host_conf, "network.list", json_object(), LIST_MS, &list, NULL) < 0)
 		return false;
-	json_array_foreach(json_object_get(list, "networks"), i, item)
-		if (strcmp(json_text(item, "id"), id) == 0)
+	JSON_EACH(item, json_object_get(list, "networks"))
+		if (json_text_is(item, "id", id))
 			return false;
 	cluster = json_object_get(status, "cluster");
 
 	/* A member lists no networks until it is up. */
-	return strcmp(json_text(cluster, "phase"), "up") == 0 ||
+	return json_text_is(cluster, "phase", "up") ||
 	       json_is_false(json_object_get(cluster, "member"));
 }
 
@@ -138,13 +137,11 @@ void cluster_network_report_repaired(const struct host_conf *host_conf, const st
 void cluster_mark_subnets_in_use(const struct host_conf *host_conf, struct pools *pools)
 {
 	AUTO_JSON json_t *response = NULL;
-	const json_t *subnet;
-	size_t i;
 
 	if (netd_request_send(host_conf, "subnet.list", json_object(), LIST_MS, &response, NULL) <
 	    0)
 		return;
-	json_array_foreach(json_object_get(response, "subnets"), i, subnet) {
+	JSON_EACH(subnet, json_object_get(response, "subnets")) {
 		struct pools_use use = { .must_not_overlap = true };
 
 		if (ip_net_parse(json_string_value(subnet) ?: "", &use.net) == 0)
@@ -155,17 +152,15 @@ void cluster_mark_subnets_in_use(const struct host_conf *host_conf, struct pools
 void cluster_network_warn_conflicts(const struct host_conf *host_conf)
 {
 	AUTO_JSON json_t *response = NULL;
-	const json_t *net, *conflict;
-	size_t i, k;
 
 	if (netd_request_send(host_conf, "network.list", json_object(), LIST_MS, &response, NULL) <
 	    0)
 		return;
-	json_array_foreach(json_object_get(response, "networks"), i, net) {
+	JSON_EACH(net, json_object_get(response, "networks")) {
 		if (json_object_get(net, "unsupported"))
 			notice_warn_text(json_text(net, "unsupported"),
 					 json_text(net, "unsupportedAdvice"));
-		json_array_foreach(json_object_get(net, "conflicts"), k, conflict)
+		JSON_EACH(conflict, json_object_get(net, "conflicts"))
 			notice_advise(xasprintf("network %s (%s) has lost %s in a conflict with "
 						"network %s (%s), and takes no new containers",
 						json_text(net, "name"), json_text(net, "id"),
@@ -181,8 +176,8 @@ void cluster_network_warn_conflicts(const struct host_conf *host_conf)
 /* Formats a container of another node like a local one in `network inspect`. */
 static json_t *format_remote_container(const struct network *net, const json_t *endpoint)
 {
-	const json_t *names = json_object_get(endpoint, "names"), *text;
-	const char *id = json_string_value(json_object_get(endpoint, "container"));
+	const json_t *names = json_object_get(endpoint, "names");
+	const char *id = json_text_or(endpoint, "container", NULL);
 	const char *name = json_string_value(json_array_get(names, 0));
 	json_t *container = json_pack("{s:s, s:s, s:O, s:s, s:s}", "Name", name ? name : id,
 				      "EndpointID", "", "MacAddress",
@@ -190,9 +185,8 @@ static json_t *format_remote_container(const struct network *net, const json_t *
 				      "IPv6Address", "");
 	struct ip_net with_length; /* netd sends addresses without a prefix length */
 	struct ip_addr ip;
-	size_t i;
 
-	json_array_foreach(json_object_get(endpoint, "ips"), i, text) {
+	JSON_EACH(text, json_object_get(endpoint, "ips")) {
 		if (ip_parse(json_string_value(text), &ip) < 0)
 			continue;
 		with_length = network_add_prefix_length(net, &ip);
@@ -208,10 +202,7 @@ static json_t *format_remote_container(const struct network *net, const json_t *
 static int add_remote_containers(const struct network *net, const json_t *endpoints,
 				 json_t *containers)
 {
-	const json_t *endpoint;
-	size_t i;
-
-	json_array_foreach(endpoints, i, endpoint) {
+	JSON_EACH(endpoint, endpoints) {
 		const char *id = json_text(endpoint, "container");
 		const char *node = json_text(endpoint, "node");
 		json_t *container = json_object_get(containers, id);
@@ -219,7 +210,7 @@ static int add_remote_containers(const struct network *net, const json_t *endpoi
 			xasprintf("%s%s%s", id, container ? "@" : "", container ? node : "");
 
 		if (!container ||
-		    strcmp(json_text(container, "MacAddress"), json_text(endpoint, "mac")) != 0) {
+		    !json_text_is(container, "MacAddress", json_text(endpoint, "mac"))) {
 			container = format_remote_container(net, endpoint);
 			if (json_object_set_new(containers, key, container) < 0)
 				return -1;
@@ -235,10 +226,8 @@ static int add_remote_containers(const struct network *net, const json_t *endpoi
 static void set_address_status(const json_t *counts, json_t *doc)
 {
 	AUTO_JSON json_t *subnets = json_object();
-	const json_t *count;
-	size_t i;
 
-	json_array_foreach(counts, i, count)
+	JSON_EACH(count, counts)
 		(void)json_object_set_new(
 			subnets, json_text(count, "subnet"),
 			json_pack("{s:O, s:O, s:O, s:O}", "IPsInUse",
@@ -257,22 +246,20 @@ int cluster_network_inspect(const struct host_conf *host_conf, const struct netw
 			    json_t *doc, struct err *e)
 {
 	AUTO_JSON json_t *response = NULL, *peers = json_array(), *conflicts = json_array();
-	const json_t *item;
 	json_int_t n_missing;
-	size_t i;
 	int r = netd_request_send(host_conf, "network.inspect",
 				  json_pack("{s:s}", "name", net->name), INSPECT_MS, &response, e);
 
 	if (r < 0)
 		return r;
-	n_missing = json_integer_value(json_object_get(response, "unheard"));
+	n_missing = json_int(response, "unheard");
 	if (n_missing > 0)
 		notice_advise(xasprintf("network %s: %d containers of other nodes are missing from "
 					"this list",
 					net->name, (int)n_missing),
 			      ": ", "try again");
 
-	json_array_foreach(json_object_get(response, "peers"), i, item)
+	JSON_EACH(item, json_object_get(response, "peers"))
 		r |= json_array_append_new(peers, json_pack("{s:O, s:O}", "Name",
 							    json_object_get(item, "name"), "IP",
 							    json_object_get(item, "ip")));
@@ -280,7 +267,7 @@ int cluster_network_inspect(const struct host_conf *host_conf, const struct netw
 	set_address_status(json_object_get(response, "addresses"), doc);
 	r |= add_remote_containers(net, json_object_get(response, "endpoints"),
 				   json_object_get(doc, "Containers"));
-	json_array_foreach(json_object_get(response, "conflicts"), i, item)
+	JSON_EACH(item, json_object_get(response, "conflicts"))
 		r |= json_array_append_new(conflicts, json_pack("{s:s, s:s, s:s}", "Lost",
 								json_text(item, "text"), "Network",
 								json_text(item, "network"), "ID",

@@ -40,13 +40,10 @@ void obstacles_report_to_netd(const struct host_conf *host_conf, const char *eng
 
 void obstacles_warn_of_other_nodes(const char *name, const json_t *response, json_t *nodes)
 {
-	const json_t *item;
-	size_t i;
-
-	json_array_foreach(json_object_get(response, "obstacles"), i, item) {
+	JSON_EACH(item, json_object_get(response, "obstacles")) {
 		const char *node = json_text(item, "node"), *reason = json_text(item, "reason");
 
-		if (json_is_true(json_object_get(item, "self")))
+		if (json_flag(item, "self"))
 			continue;
 		notice_advise(xasprintf("network %s on node %s: %s", name, node,
 					obstacle_describe(obstacle_parse(reason))),

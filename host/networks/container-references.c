@@ -93,12 +93,11 @@ static json_t *list_docker_references(void)
 int references_check_docker_network(struct references *refs, const struct engine_network *entry,
 				    struct err *e)
 {
-	const char *id = entry->id, *key = NULL;
-	const json_t *container;
+	const char *id = entry->id;
 
 	if (!refs->docker_by_network)
 		refs->docker_by_network = list_docker_references();
-	json_object_foreach(refs->docker_by_network, key, container)
+	JSON_EACH_MEMBER(key, container, refs->docker_by_network)
 		if (strncmp(id, key, strlen(key)) == 0 && strlen(key) >= 12)
 			return check_network_unreferenced(refs->docker_by_network, key, "Docker",
 							  e);
@@ -144,10 +143,7 @@ static char *run_engine_cli(const char *const argv[])
 
 static void add_container_references(json_t *users, const json_t *networks, const char *container)
 {
-	const json_t *network;
-	size_t i;
-
-	json_array_foreach(networks, i, network)
+	JSON_EACH(network, networks)
 		if (json_is_string(network))
 			json_object_set_new(users, json_string_value(network),
 					    json_string(container ?: "?"));
@@ -278,9 +274,7 @@ static json_t *list_incus_references(const char *command, const char *instances)
 	AUTO(globfree) glob_t found = { 0 };
 	AUTO_FREE char *text = NULL;
 	AUTO_JSON json_t *all = NULL;
-	const json_t *instance;
 	json_t *users;
-	size_t i;
 
 	if (glob(instances, GLOB_BRACE, NULL, &found) == 0)
 		text = RUN_TOOL(command, "query",
@@ -291,7 +285,7 @@ static json_t *list_incus_references(const char *command, const char *instances)
 		all = json_load_lenient(text, strlen(text), NULL);
 	users = json_is_array(all) ? json_object() : json_null();
 
-	json_array_foreach(all, i, instance) {
+	JSON_EACH(instance, all) {
 		const json_t *config = json_object_get(instance, "expanded_config");
 		const char *name = json_text(instance, "name");
 

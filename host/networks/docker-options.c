@@ -87,10 +87,7 @@ int docker_option_check_applied(const struct network *net, const char *key, cons
 
 int docker_option_check_container_lists(const struct network *net, json_t *options, struct err *e)
 {
-	const char *key;
-	json_t *item;
-
-	json_object_foreach(options, key, item) {
+	JSON_EACH_MEMBER(key, item, options) {
 		const char *value = json_text(options, key);
 
 		/* The list "all" and the mode "audit" block nothing. */

@@ -6,6 +6,7 @@
 #include "host/networks/podman-mirror.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/json.h"
 
 void engines_register_network(const struct host_conf *host_conf, const struct network *net)
 {
@@ -22,11 +23,8 @@ void engines_register_network(const struct host_conf *host_conf, const struct ne
 
 void engines_unregister_networks(const struct host_conf *host_conf, const json_t *names)
 {
-	const json_t *name;
-	size_t i;
-
 	docker_mirror_remove_networks(host_conf, names);
-	json_array_foreach(names, i, name)
+	JSON_EACH(name, names)
 		podman_mirror_remove_network(host_conf, json_string_value(name));
 }
 

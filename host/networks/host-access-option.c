@@ -11,6 +11,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
@@ -28,8 +29,8 @@ struct host_access network_get_host_access(const struct network *net)
 	const struct jnode key = jn_root(json_object_get(plugin, HOST_ACCESS_KEY));
 	struct host_access a = { .network = net->name,
 				 .lease_dir = network_get_lease_dir(net),
-				 .allows_forwarded_traffic = json_is_true(
-					 json_object_get(plugin, HOST_ACCESS_FORWARD_KEY)) };
+				 .allows_forwarded_traffic =
+					 json_flag(plugin, HOST_ACCESS_FORWARD_KEY) };
 
 	if (key.json && host_access_parse_key(&key, &a, NULL) == 0)
 		return a;

@@ -25,7 +25,7 @@
 
 bool netavark_uses_heddle_driver(const json_t *doc)
 {
-	return strcmp(json_text(doc, "driver"), NETAVARK_DRIVER) == 0;
+	return json_text_is(doc, "driver", NETAVARK_DRIVER);
 }
 
 const char *netavark_get_joined_network(const json_t *doc)
@@ -274,7 +274,7 @@ static int add_static_route(const struct jnode *node, json_t *routes, struct err
 
 static int apply_route_settings(json_t *doc, const struct network *net, struct err *e)
 {
-	json_t *plugin = json_array_get(json_object_get(net->conflist, "plugins"), 0), *route;
+	json_t *plugin = json_array_get(json_object_get(net->conflist, "plugins"), 0);
 	json_t *routes = json_object_get(json_object_get(plugin, "ipam"), "routes");
 	const json_t *options = json_object_get(doc, "options");
 	const char *metric = json_text(options, "metric");
@@ -282,7 +282,6 @@ static int apply_route_settings(json_t *doc, const struct network *net, struct e
 	const struct jnode root = jn_root(doc);
 	struct jnode list;
 	const int64_t number = *metric ? decimal_parse_lenient(metric, 0, UINT32_MAX) : 0;
-	size_t i;
 	int r;
 
 	if (*no_default_route && boolean_parse(no_default_route) < 0)
@@ -298,14 +297,14 @@ static int apply_route_settings(json_t *doc, const struct network *net, struct e
 		(void)json_object_set_new(json_object_get(plugin, "firewall"), "internal",
 					  json_boolean(net->internal));
 	}
-	json_array_foreach(routes, i, route)
+	JSON_EACH(route, routes)
 		if (*metric)
 			(void)json_object_set_new(route, "priority", json_integer(number));
 
 	if (!jn_get(&root, "routes", &list))
 		return 0;
 	r = jn_array(&list, e);
-	for (i = 0; r == 0 && i < jn_count(&list); i++) {
+	for (size_t i = 0; r == 0 && i < jn_count(&list); i++) {
 		const struct jnode item = jn_item(&list, i);
 
 		r = add_static_route(&item, routes, e);
@@ -317,10 +316,8 @@ static int apply_route_settings(json_t *doc, const struct network *net, struct e
 void netavark_default_route_metrics(json_t *conf)
 {
 	const json_t *plugin = json_array_get(json_object_get(conf, "plugins"), 0);
-	json_t *route;
-	size_t i;
 
-	json_array_foreach(json_object_get(json_object_get(plugin, "ipam"), "routes"), i, route)
+	JSON_EACH(route, json_object_get(json_object_get(plugin, "ipam"), "routes"))
 		if (!json_object_get(route, "priority"))
 			(void)json_object_set_new(route, "priority", json_integer(NETAVARK_METRIC));
 }

@@ -117,7 +117,7 @@ static bool is_podman_mirror(const json_t *doc)
 	network_id(json_text(doc, "name"), id);
 
 	return netavark_uses_heddle_driver(doc) && netavark_get_joined_network(doc) &&
-	       strcmp(json_text(doc, "id"), id) == 0;
+	       json_text_is(doc, "id", id);
 }
 
 static json_t *format_podman_mirror_json(const struct network *net, const char *name)

@@ -9,6 +9,7 @@
 #include "host/networks/bridge.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/network/conflist.h"
@@ -18,8 +19,8 @@ static bool is_bridge_the_gateway(const struct network *net)
 {
 	const json_t *plugin = conflist_find_plugin(net->conflist, "bridge");
 
-	return net->bridge_or_parent && (json_is_true(json_object_get(plugin, "isGateway")) ||
-					 json_is_true(json_object_get(plugin, "isDefaultGateway")));
+	return net->bridge_or_parent &&
+	       (json_flag(plugin, "isGateway") || json_flag(plugin, "isDefaultGateway"));
 }
 
 const struct route *router_conflict_find(const struct network *net,

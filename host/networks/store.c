@@ -18,6 +18,7 @@
 #include "host/base/paths.h"
 #include "lib/base/file-watch.h"
 #include "lib/base/json-file.h"
+#include "lib/base/json.h"
 #include "lib/base/strlist.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -475,7 +476,7 @@ static int read_network_file(const struct store_load *load, const char *path, bo
 	if (r < 0)
 		return r;
 	doc = file.doc;
-	name = json_string_value(json_object_get(doc, "name"));
+	name = json_text_or(doc, "name", NULL);
 	*ret_name = name ? xstrdup(name) : NULL;
 	r = network_from_conflist(doc, path, ret, e);
 	if (r < 0)
@@ -587,7 +588,7 @@ static int read_podman_network(struct store_load *load, const char *path, struct
 	}
 	target_network = netavark_get_joined_network(doc);
 	if (target_network) {
-		const char *name = json_string_value(json_object_get(doc, "name"));
+		const char *name = json_text_or(doc, "name", NULL);
 
 		if (name)
 			network_pairs_set(&load->store.heddle_name_by_podman_name, name,

@@ -476,7 +476,7 @@ int cache_rebuild_results(const struct host_conf *host_conf, bool dry_run, struc
 		    !net->conflist)
 			continue;
 		/* CRI-O would find the result, and detach the pod when it next starts. */
-		if (!json_is_true(json_object_get(net->conflist, "disableGC")) &&
+		if (!json_flag(net->conflist, "disableGC") &&
 		    cache_rebuild_is_behind_multus(&inv, inv.endpoints[i]))
 			continue;
 		r = rebuild_cache_entry(host_conf, inv.endpoints[i], net, &zone, dry_run,

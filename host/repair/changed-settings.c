@@ -234,8 +234,7 @@ static void reconcile_network(struct settings_run *run, const struct network *ne
 		is_used = strcmp(run->attachments->entries[i].network, net->name) == 0 &&
 			  attachment_find_origin(&run->attachments->entries[i]) != ORIGIN_OTHER;
 	if (!is_used || !net->bridge_or_parent ||
-	    strcmp(json_text(live_settings_get_interface_plugin(net->conflist), "type"),
-		   "bridge") != 0 ||
+	    !json_text_is(live_settings_get_interface_plugin(net->conflist), "type", "bridge") ||
 	    link_find(run->nl, net->bridge_or_parent, &run->bridge, NULL) <= 0)
 		return;
 	run->net = net;
@@ -273,8 +272,6 @@ static int reconcile_tables(const struct settings_run *run, struct err *e)
 {
 	AUTO_JSON json_t *dormant = json_array();
 	AUTO(nl_closep) struct nl *nft = NULL;
-	const json_t *item;
-	size_t i;
 	int r = nl_open(NETLINK_NETFILTER, &nft, e);
 
 	if (r < 0)
@@ -285,7 +282,7 @@ static int reconcile_tables(const struct settings_run *run, struct err *e)
 	r = nl_query(nft, collect_dormant_table, dormant, e);
 	if (r < 0)
 		return r == -EINVAL || r == -EOPNOTSUPP || r == -EPERM ? 0 : r;
-	json_array_foreach(dormant, i, item) {
+	JSON_EACH(item, dormant) {
 		const struct nft_table table = { (uint8_t)json_integer_value(
 							 json_array_get(item, 0)),
 						 json_string_value(json_array_get(item, 1)) };

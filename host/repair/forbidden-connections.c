@@ -78,7 +78,7 @@ struct connection_search {
 
 static bool is_overlay(const struct policy *p)
 {
-	return strcmp(json_text(p->plugin, "type"), "overlay") == 0;
+	return json_text_is(p->plugin, "type", "overlay");
 }
 
 /*
@@ -90,7 +90,7 @@ static bool is_to_closed_port(const struct policy *p, const struct connection *c
 	const char *routed = c->server.addr.family == AF_INET ? "routedV4" : "routedV6";
 
 	return !c->is_dnat && p->firewall.closes_unpublished_ports &&
-	       !json_is_true(json_object_get(p->plugin, routed)) && !p->firewall.ingress.is_set;
+	       !json_flag(p->plugin, routed) && !p->firewall.ingress.is_set;
 }
 
 static bool is_closed_to_outside(const struct policy *p, const struct connection *c)

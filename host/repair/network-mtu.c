@@ -55,17 +55,14 @@ static void mtu_plan_clear(struct mtu_plan *p)
 
 json_int_t network_mtu_of_conflist(json_t *conf)
 {
-	return json_integer_value(json_object_get(live_settings_get_interface_plugin(conf), "mtu"));
+	return json_int(live_settings_get_interface_plugin(conf), "mtu");
 }
 
 /* Whether a config, and not a person, has given a link this MTU.  @entry: may be NULL */
 static bool is_configured_mtu(const struct mtu_plan *p, const struct cache_entry *entry,
 			      uint32_t mtu)
 {
-	const json_t *value;
-	size_t i;
-
-	json_array_foreach(p->former_mtus, i, value)
+	JSON_EACH(value, p->former_mtus)
 		if (mtu == (json_integer_value(value) ?: p->default_mtu))
 			return true;
 
@@ -135,10 +132,7 @@ static bool must_change_port(const struct mtu_plan *p, const struct link *port)
 
 static bool has_ipv6_address(const struct cache_entry *entry)
 {
-	const json_t *ip;
-	size_t i;
-
-	json_array_foreach(json_object_get(entry->result, "ips"), i, ip)
+	JSON_EACH(ip, json_object_get(entry->result, "ips"))
 		if (strchr(json_text(ip, "address"), ':'))
 			return true;
 
@@ -160,7 +154,7 @@ static int plan_attachment(struct mtu_plan *p, const struct cache_entry *entry, 
 
 	if (!live_settings_can_follow(entry->add_conflist, p->net->conflist) ||
 	    json_object_get(conflist_find_plugin(entry->add_conflist, "tuning"), "mtu") ||
-	    json_is_true(json_object_get(plugin, "pinned")) || !find_attachment_links(p, &c) ||
+	    json_flag(plugin, "pinned") || !find_attachment_links(p, &c) ||
 	    (p->is_macvlan && link_get_by_index(p->host_nl, c.parent_index, &parent, NULL) < 0))
 		return 0;
 	if (p->is_macvlan)

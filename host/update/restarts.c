@@ -28,10 +28,7 @@ static bool has_left_range(const struct network *old, const struct ip_net *new_r
 static bool has_excluded_address(const struct cache_entry *entry, const struct network *old,
 				 const struct network_change *change)
 {
-	const json_t *item;
-	size_t i;
-
-	json_array_foreach(json_object_get(entry->result, "ips"), i, item) {
+	JSON_EACH(item, json_object_get(entry->result, "ips")) {
 		struct ip_net address, range;
 		struct ip_addr aux;
 

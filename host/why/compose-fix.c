@@ -14,6 +14,7 @@
 #include "host/why/fix-text.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/shell-word.h"
 #include "lib/base/text.h"
@@ -112,10 +113,7 @@ static bool fix_changes_network(enum cause cause)
 
 static bool is_on_project_network(const struct inventory_container *c)
 {
-	const json_t *aliases;
-	const char *name;
-
-	json_object_foreach(c->aliases_by_network, name, aliases)
+	JSON_EACH_MEMBER(name, aliases, c->aliases_by_network)
 		if (get_project_network_key(c, name))
 			return true;
 
@@ -128,13 +126,12 @@ static bool is_on_project_network(const struct inventory_container *c)
  */
 static char *format_join_network(const struct inventory_container *c, const char *network)
 {
-	const char *key = get_project_network_key(c, network), *name;
+	const char *key = get_project_network_key(c, network);
 	char current_networks[256] = "";
-	const json_t *aliases;
 	const char *hint =
 		key ? "" : "; if the file does not declare that network, do so with external: true";
 
-	json_object_foreach(c->aliases_by_network, name, aliases) {
+	JSON_EACH_MEMBER(name, aliases, c->aliases_by_network) {
 		const char *present = get_project_network_key(c, name) ?: name;
 
 		if (present != name && strcmp(present, network) == 0)

@@ -125,10 +125,7 @@ bool container_exited_cleanly(const struct inventory_container *c)
 /* Docker's own IPAM says only "Address already in use". */
 static bool diagnose_fixed_address_taken(struct why *w, const struct inventory_container *c)
 {
-	const json_t *static_ip;
-	size_t i;
-
-	json_array_foreach(c->static_ips, i, static_ip) {
+	JSON_EACH(static_ip, c->static_ips) {
 		const struct inventory_container *holder;
 		struct ip_addr ip;
 
@@ -281,10 +278,8 @@ static bool would_change_lists(const struct why *w, const struct inventory_conta
 			       const char *network)
 {
 	static const enum allow_direction directions[] = { ALLOW_EGRESS, ALLOW_INGRESS };
-	const json_t *aliases;
-	const char *current_network;
 
-	json_object_foreach(c->aliases_by_network, current_network, aliases)
+	JSON_EACH_MEMBER(current_network, aliases, c->aliases_by_network)
 		for (size_t i = 0; i < ARRAY_SIZE(directions); i++)
 			if (strcmp(get_list_text(w, current_network, directions[i]),
 				   get_list_text(w, network, directions[i])) != 0 &&
@@ -311,11 +306,10 @@ static const char *find_joinable_network(const struct why *w,
 					 const struct inventory_container *member,
 					 const struct inventory_container *joiner, const char *name)
 {
-	const char *network = NULL, *internal = NULL;
-	const json_t *aliases;
+	const char *internal = NULL;
 
-	json_object_foreach(*joiner->remote_node ? NULL : member->aliases_by_network, network,
-			    aliases) {
+	JSON_EACH_MEMBER(network, aliases,
+			 *joiner->remote_node ? NULL : member->aliases_by_network) {
 		const struct inventory_network net = inventory_get_network(w, member, network);
 
 		if ((!net.is_heddle_network && strcmp(member->engine, joiner->engine) != 0) ||
@@ -584,12 +578,11 @@ static bool is_hand_written(const struct why *w, const char *network)
 static bool explain_dns_on_shared_network(struct why *w, const struct inventory_container *client,
 					  const struct inventory_container *c, const char *shared)
 {
-	const char *network = NULL, *dns_network = NULL;
+	const char *dns_network = NULL;
 	AUTO_FREE char *fix = NULL;
-	const json_t *aliases;
 	struct fix_traits traits;
 
-	json_object_foreach(c->aliases_by_network, network, aliases) {
+	JSON_EACH_MEMBER(network, aliases, c->aliases_by_network) {
 		if (!json_object_get(client->aliases_by_network, network) ||
 		    !inventory_get_network(w, c, network).has_dns)
 			continue;
@@ -639,10 +632,9 @@ static bool explain_name_lookup_from_host(struct why *w, const struct inventory_
 bool diagnose_container_name_lookup(struct why *w, const struct inventory_container *c)
 {
 	const struct inventory_container *client = why_get_client_container(w);
-	const char *shared = inventory_find_shared_network(client, c), *network = NULL;
+	const char *shared = inventory_find_shared_network(client, c);
 	AUTO_FREE char *fix = NULL;
 	char networks[256] = "";
-	const json_t *aliases;
 	struct fix_traits traits;
 
 	if (c->node_is_dead)
@@ -659,7 +651,7 @@ bool diagnose_container_name_lookup(struct why *w, const struct inventory_contai
 	if (json_object_size(c->aliases_by_network) == 0)
 		return why_blame_as(w, traits, CAUSE_TARGET_DISCONNECTED, fix, c->name);
 
-	json_object_foreach(c->aliases_by_network, network, aliases)
+	JSON_EACH_MEMBER(network, aliases, c->aliases_by_network)
 		text_append(networks, sizeof(networks), ", ", "%s", network);
 
 	return why_blame_as(w, traits, CAUSE_NAME_APART, fix,

@@ -151,10 +151,7 @@ void note_port_conflict(struct why *w)
 /* Whether a -p of @c without an address does not publish on all addresses. */
 static bool has_default_address(const struct why *w, const struct inventory_container *c)
 {
-	const json_t *aliases;
-	const char *name;
-
-	json_object_foreach(c->aliases_by_network, name, aliases) {
+	JSON_EACH_MEMBER(name, aliases, c->aliases_by_network) {
 		const struct network *net = store_network_by_name(&w->store, name);
 
 		if (net && *json_text(conflist_find_plugin(net->conflist, "portmap"), "hostIP"))

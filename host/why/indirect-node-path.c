@@ -82,19 +82,16 @@ static bool is_wireguard_port_blocked(uint8_t family, uint16_t port, bool is_rep
 
 static bool has_path_type(const json_t *node, const char *path)
 {
-	return strcmp(json_text(node, "path"), path) == 0;
+	return json_text_is(node, "path", path);
 }
 
 bool node_paths_load(const struct host_conf *host_conf, struct path_view *ret)
 {
-	const json_t *node;
-	size_t i;
-
 	*ret = (struct path_view){ .paths = NULL };
 	if (netd_request_send(host_conf, "path.list", json_object(), NETD_REQUEST_MS, &ret->paths,
 			      NULL) < 0)
 		return false;
-	json_array_foreach(json_object_get(ret->paths, "nodes"), i, node) {
+	JSON_EACH(node, json_object_get(ret->paths, "nodes")) {
 		ret->has_udp_path |= has_path_type(node, "direct");
 		ret->has_tcp_path |= has_path_type(node, "tcp");
 	}
@@ -109,7 +106,7 @@ void node_paths_clear(struct path_view *v)
 
 static int tunnel_port(const json_t *host)
 {
-	return (int)json_integer_value(json_object_get(host, "port"));
+	return (int)json_int(host, "port");
 }
 
 static const char *first_local_address(const json_t *host)
@@ -130,7 +127,7 @@ static bool get_nat_address(const json_t *host, char ret[ENDPOINT_TEXT_SIZE])
 		json_string_value(json_array_get(reflexive, json_array_size(reflexive) - 1));
 	const char *colon = endpoint ? strrchr(endpoint, ':') : NULL;
 
-	if (!colon || json_is_true(json_object_get(host, "public")))
+	if (!colon || json_flag(host, "public"))
 		return false;
 	endpoint += *endpoint == '[';
 	snprintf(ret, ENDPOINT_TEXT_SIZE, "%.*s", (int)(colon - endpoint - (colon[-1] == ']')),
@@ -143,13 +140,11 @@ static bool get_nat_address(const json_t *host, char ret[ENDPOINT_TEXT_SIZE])
 static bool detect_symmetric_nat(const json_t *host, char ret[ENDPOINT_TEXT_SIZE])
 {
 	const char *first = NULL;
-	const json_t *endpoint;
 	char router[ENDPOINT_TEXT_SIZE];
-	size_t i;
 
 	if (!get_nat_address(host, router))
 		return false;
-	json_array_foreach(json_object_get(host, "seen"), i, endpoint) {
+	JSON_EACH(endpoint, json_object_get(host, "seen")) {
 		const char *text = json_string_value(endpoint), *port = strrchr(text, ':') + 1;
 
 		/* A forwarded port does not count. */
@@ -167,10 +162,7 @@ static bool detect_symmetric_nat(const json_t *host, char ret[ENDPOINT_TEXT_SIZE
 
 static bool has_address_family(const json_t *host, bool v6)
 {
-	const json_t *address;
-	size_t i;
-
-	json_array_foreach(json_object_get(host, "own"), i, address)
+	JSON_EACH(address, json_object_get(host, "own"))
 		if (!strchr(json_string_value(address), ':') == !v6)
 			return true;
 
@@ -254,9 +246,9 @@ bool diagnose_indirect_path(struct path_view *v, const json_t *node, struct why 
 	const bool v6 = has_address_family(self, true), v4 = has_address_family(self, false);
 	char path_text[200], local_nat[ENDPOINT_TEXT_SIZE], remote_nat[ENDPOINT_TEXT_SIZE];
 
-	if (has_path_type(node, "direct") || strcmp(json_text(node, "state"), "left") == 0 ||
+	if (has_path_type(node, "direct") || json_text_is(node, "state", "left") ||
 	    /* The node may simply be down. */
-	    (v->has_udp_path && strcmp(json_text(node, "state"), "dead") == 0))
+	    (v->has_udp_path && json_text_is(node, "state", "dead")))
 		return false;
 	if (*relay)
 		snprintf(path_text, sizeof(path_text), "packets to %s are relayed by %s", name,

@@ -11,6 +11,7 @@
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/firewall/nft/table-names.h"
 #include "lib/firewall/ports/dnat.h"
 
@@ -43,10 +44,8 @@ bool repair_would_change_path(const struct why *w, enum fix_kind kind)
 	AUTO(cache_clear) struct cache used = { 0 };
 	const struct trace_drop *drop = &w->probe_packet.drop;
 	struct err ignored = { 0 };
-	const json_t *row;
-	size_t i;
 
-	for (i = 0; i < w->inventory.n_endpoints; i++) {
+	for (size_t i = 0; i < w->inventory.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = w->inventory.endpoints[i];
 
 		if (!is_used_by_connection(w, ep))
@@ -66,7 +65,7 @@ bool repair_would_change_path(const struct why *w, enum fix_kind kind)
 	/* Some of heddle's rules belong to no attachment. */
 	if (drop->found && is_heddle_table(drop->table) && !w->is_caller_unprivileged)
 		(void)reconcile_host(w->host_conf, &report, &ignored);
-	json_array_foreach(report.repaired, i, row)
+	JSON_EACH(row, report.repaired)
 		if (!json_object_get(row, "harmless"))
 			return true;
 

@@ -225,11 +225,9 @@ bool diagnose_failed_netd_request(struct why *w)
 bool diagnose_lockout(struct why *w)
 {
 	AUTO_JSON json_t *response = why_request_from_netd(w, "node.list", json_object());
-	const json_t *node;
-	size_t i;
 
-	json_array_foreach(json_object_get(response, "nodes"), i, node)
-		if (json_is_true(json_object_get(node, "locked_out")))
+	JSON_EACH(node, json_object_get(response, "nodes"))
+		if (json_flag(node, "locked_out"))
 			return why_blame(w, CAUSE_LOCKED_OUT);
 
 	return false;

@@ -87,7 +87,7 @@ int api_parse_response(struct api *a, const struct api_response *response, json_
 		r = -EAGAIN;
 	} else {
 		answer = json_load_lenient(response->text, response->len, &bad);
-		message = json_string_value(json_object_get(answer, "message"));
+		message = json_text_or(answer, "message", NULL);
 		if (response->status < 200 || response->status > 299)
 			r = err_msg(e,
 				    http_status_to_errno(response->status,

@@ -137,7 +137,7 @@ static bool record_object_version(struct reflector *reflector, const json_t *obj
 	AUTO_FREE char *key = format_namespaced_name(object);
 	const char *version = get_resource_version(object), *known;
 
-	known = json_string_value(json_object_get(reflector->known_versions, key));
+	known = json_text_or(reflector->known_versions, key, NULL);
 	if (reflector->listed_versions)
 		json_object_set_new(reflector->listed_versions, key, json_string(version));
 	if (known && strcmp(known, version) == 0)
@@ -211,14 +211,12 @@ static struct reflector *find_reflector(const struct api *a, const char *path)
 bool api_watch_has_caught_up(const struct api *a, const char *path, const json_t *list)
 {
 	const struct reflector *reflector = find_reflector(a, path);
-	const json_t *object;
-	size_t i;
 
 	if (reflector &&
 	    (reflector->predates_etcd_restore ||
 	     (reflector->version_check && is_list_older(list, reflector->applied_version))))
 		return false;
-	json_array_foreach(json_object_get(list, "items"), i, object)
+	JSON_EACH(object, json_object_get(list, "items"))
 		if (!reflector || parse_resource_version(get_resource_version(object)) >
 					  reflector->applied_version)
 			return false;
@@ -231,10 +229,7 @@ bool api_watch_has_caught_up(const struct api *a, const char *path, const json_t
 /* The objects stay until the new list is complete, but their versions may be in use again. */
 static void relist_after_restore(struct reflector *reflector)
 {
-	const char *key;
-	json_t *version;
-
-	json_object_foreach(reflector->known_versions, key, version)
+	JSON_EACH_MEMBER(key, version, reflector->known_versions)
 		json_string_set(version, "");
 	reflector->predates_etcd_restore = true;
 	if (!reflector->version)
@@ -430,7 +425,7 @@ static bool apply_watch_event(struct reflector *reflector, char *text, size_t le
 	json_error_t why;
 	json_t *parsed = json_load_lenient(text, len, &why);
 	AUTO_JSON json_t *event = parsed ?: salvage_identity(text, len, event_path);
-	const char *type = json_string_value(json_object_get(event, "type"));
+	const char *type = json_text_or(event, "type", NULL);
 	json_t *object = json_object_get(event, "object");
 
 	if (!type || !object ||
@@ -440,9 +435,7 @@ static bool apply_watch_event(struct reflector *reflector, char *text, size_t le
 		/* Usually 410 Gone: our resourceVersion is too old. */
 		const json_t *details = json_object_get(object, "details");
 
-		api_set_retry_after(reflector->api,
-				    json_integer_value(
-					    json_object_get(details, "retryAfterSeconds")));
+		api_set_retry_after(reflector->api, json_int(details, "retryAfterSeconds"));
 		return false;
 	}
 	set_resource_version(reflector, get_resource_version(object));

@@ -14,6 +14,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/interruption-kind.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "netd/loop/control-server.h"
 
@@ -229,29 +230,20 @@ static void diagnose_target_pod(struct policy_why *w, const struct policy_pod *p
 
 /* ---- Services ----------------------------------------------------------------------------- */
 
-static const char *json_string_or_default(const json_t *object, const char *key,
-					  const char *otherwise)
-{
-	const char *text = json_string_value(json_object_get(object, key));
-
-	return text ? text : otherwise;
-}
-
 /* Whether a port of a Service or an EndpointSlice has the requested protocol. */
 static bool port_has_protocol(const struct policy_why *w, const json_t *port)
 {
-	return strcasecmp(json_string_or_default(port, "protocol", "TCP"), w->proto_name) == 0;
+	return strcasecmp(json_text_or(port, "protocol", "TCP"), w->proto_name) == 0;
 }
 
 /* Return: the requested port, or the first one if none was given; NULL if there is no such port. */
 static const json_t *find_service_port(const struct policy_why *w)
 {
-	const json_t *ports = json_object_get(json_object_get(w->service, "spec"), "ports"), *port;
-	size_t i;
+	const json_t *ports = json_object_get(json_object_get(w->service, "spec"), "ports");
 
-	json_array_foreach(ports, i, port)
+	JSON_EACH(port, ports)
 		if (port_has_protocol(w, port) &&
-		    (w->port == 0 || json_integer_value(json_object_get(port, "port")) == w->port))
+		    (w->port == 0 || json_int(port, "port") == w->port))
 			return port;
 
 	return NULL;
@@ -260,19 +252,17 @@ static const json_t *find_service_port(const struct policy_why *w)
 /* Return: the target port of a slice's pods; 0 if there is none. */
 static uint16_t get_endpoint_slice_port(const struct policy_why *w, const json_t *slice)
 {
-	const json_t *service_port = find_service_port(w), *port;
-	const char *ip =
-		json_string_or_default(json_object_get(w->service, "spec"), "clusterIP", "");
-	size_t i;
+	const json_t *service_port = find_service_port(w);
+	const char *ip = json_text_or(json_object_get(w->service, "spec"), "clusterIP", "");
 
 	/* A headless Service resolves to the pods' addresses, and its port is not translated. */
 	if (strcmp(ip, "None") == 0 && w->port > 0)
 		return w->port;
-	json_array_foreach(json_object_get(slice, "ports"), i, port)
+	JSON_EACH(port, json_object_get(slice, "ports"))
 		if (port_has_protocol(w, port) &&
-		    strcmp(json_string_or_default(port, "name", ""),
-			   json_string_or_default(service_port, "name", "")) == 0)
-			return (uint16_t)json_integer_value(json_object_get(port, "port"));
+		    strcmp(json_text_or(port, "name", ""),
+			   json_text_or(service_port, "name", "")) == 0)
+			return (uint16_t)json_int(port, "port");
 
 	return 0;
 }
@@ -282,10 +272,8 @@ static void evaluate_policy_for_slice_pods(const struct policy_why *w, const jso
 					   uint8_t family, struct backend_results *results)
 {
 	const uint16_t port = get_endpoint_slice_port(w, slice);
-	const json_t *item;
-	size_t i;
 
-	json_array_foreach(json_object_get(slice, "endpoints"), i, item) {
+	JSON_EACH(item, json_object_get(slice, "endpoints")) {
 		const json_t *ready = json_object_get(json_object_get(item, "conditions"), "ready");
 		const json_t *target_ref = json_object_get(item, "targetRef");
 		const char *ip =
@@ -299,8 +287,8 @@ static void evaluate_policy_for_slice_pods(const struct policy_why *w, const jso
 		results->n_ready++;
 		if (to.family != family)
 			continue;
-		name = xasprintf("%s/%s", json_string_or_default(target_ref, "namespace", w->to[0]),
-				 json_string_or_default(target_ref, "name", ip));
+		name = xasprintf("%s/%s", json_text_or(target_ref, "namespace", w->to[0]),
+				 json_text_or(target_ref, "name", ip));
 		evaluate_policy_for_backend(w, &to, port, name, results);
 	}
 }
@@ -310,8 +298,6 @@ static void on_endpoint_slices_response(void *ctx, int r, json_t *answer, const 
 	AUTO(backend_verdicts_clear) struct backend_results results = { 0 };
 	AUTO_FREE char *name = NULL;
 	struct policy_why *w = ctx;
-	json_t *slice;
-	size_t i;
 
 	if (!w->call) {
 		free_why_request(w);
@@ -324,7 +310,7 @@ static void on_endpoint_slices_response(void *ctx, int r, json_t *answer, const 
 	name = xasprintf("the Service %s/%s", w->to[0], w->to[1]);
 	for (int v6 = w->ip.family == AF_INET6;
 	     results.n_evaluated == 0 && v6 <= (w->ip.family != AF_INET); v6++)
-		json_array_foreach(json_object_get(answer, "items"), i, slice)
+		JSON_EACH(slice, json_object_get(answer, "items"))
 			evaluate_policy_for_slice_pods(w, slice, v6 ? AF_INET6 : AF_INET, &results);
 	if (results.n_pods == 0)
 		reply_with_policy_verdict(w, "Compare its selector with the labels of the pods.",
@@ -338,14 +324,13 @@ static void on_endpoint_slices_response(void *ctx, int r, json_t *answer, const 
 
 static void reply_with_service_ports(struct policy_why *w)
 {
-	const json_t *ports = json_object_get(json_object_get(w->service, "spec"), "ports"), *port;
+	const json_t *ports = json_object_get(json_object_get(w->service, "spec"), "ports");
 	AUTO_FREE char *list = xstrdup("");
-	size_t i;
 
-	json_array_foreach(ports, i, port) {
+	JSON_EACH_AT(i, port, ports) {
 		char *more = xasprintf("%s%s%lld/%s", list, i > 0 ? ", " : "",
-				       json_integer_value(json_object_get(port, "port")),
-				       json_string_or_default(port, "protocol", "TCP"));
+				       json_int(port, "port"),
+				       json_text_or(port, "protocol", "TCP"));
 
 		free(list);
 		list = more;
@@ -361,15 +346,15 @@ static void diagnose_target_service(struct policy_why *w)
 	const json_t *spec = json_object_get(w->service, "spec");
 	AUTO_FREE char *path = NULL;
 
-	if (strcmp(json_string_or_default(spec, "type", ""), "ExternalName") == 0) {
+	if (strcmp(json_text_or(spec, "type", ""), "ExternalName") == 0) {
 		reply_with_policy_verdict(w, NULL,
 					  "the Service %s/%s is an ExternalName alias for %s",
 					  w->to[0], w->to[1],
-					  json_string_or_default(spec, "externalName", "nothing"));
+					  json_text_or(spec, "externalName", "nothing"));
 		return;
 	}
 	if (!find_service_port(w) &&
-	    (w->port == 0 || strcmp(json_string_or_default(spec, "clusterIP", ""), "None") != 0)) {
+	    (w->port == 0 || strcmp(json_text_or(spec, "clusterIP", ""), "None") != 0)) {
 		reply_with_service_ports(w);
 		return;
 	}
@@ -400,17 +385,15 @@ static void on_kube_service_response(void *ctx, int r, json_t *answer, const str
 /* Find the Service with the target's cluster IP: policies apply to its backends, after DNAT. */
 static void find_service_by_cluster_ip(void *ctx, int r, json_t *answer, const struct err *e)
 {
-	json_t *service = NULL, *item, *ip_json;
+	json_t *service = NULL;
 	AUTO(backend_verdicts_clear) struct backend_results results = { 0 };
 	struct policy_why *w = ctx;
 	char ip[IP_STRLEN];
 	struct ip_addr cluster_ip;
-	size_t i, k;
 
 	/* No fieldSelector matches a Service's second cluster IP. */
-	json_array_foreach(json_object_get(answer, "items"), i, item)
-		json_array_foreach(json_object_get(json_object_get(item, "spec"), "clusterIPs"), k,
-				   ip_json)
+	JSON_EACH(item, json_object_get(answer, "items"))
+		JSON_EACH(ip_json, json_object_get(json_object_get(item, "spec"), "clusterIPs"))
 			if (json_is_string(ip_json) &&
 			    ip_parse(json_string_value(ip_json), &cluster_ip) == 0 &&
 			    ip_equal(&cluster_ip, &w->ip))

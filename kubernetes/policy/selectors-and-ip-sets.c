@@ -12,6 +12,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 
 enum selector_op { SELECTOR_IN, SELECTOR_NOT_IN, SELECTOR_EXISTS, SELECTOR_ABSENT };
@@ -45,7 +46,7 @@ static int compare_label_values(const void *a, const void *b)
 
 static bool selector_term_matches(const struct selector_term *t, const json_t *labels)
 {
-	const char *value = json_string_value(json_object_get(labels, t->key));
+	const char *value = json_text_or(labels, t->key, NULL);
 	const bool listed =
 		value && t->n_values > 0 &&
 		bsearch(&value, t->values, t->n_values, sizeof(*t->values), compare_label_values);
@@ -177,10 +178,7 @@ static int parse_match_expression(const struct jnode *n, struct selector_term *t
 
 static int parse_match_labels(const struct jnode *n, struct selector *s, struct err *e)
 {
-	const char *key;
-	json_t *value;
-
-	json_object_foreach(n->json, key, value) {
+	JSON_EACH_MEMBER(key, value, n->json) {
 		const struct jnode item = { .json = value, .parent = n, .key = key };
 		struct selector_term *t = &s->terms[s->n_terms];
 		int r;

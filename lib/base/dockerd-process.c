@@ -16,6 +16,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/json-lenient.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 
@@ -216,7 +217,7 @@ int dockerd_process_get_bridge_default(const char *key, char **ret)
 	if (*ret)
 		return 0;
 	r = dockerd_process_get_setting("default-network-opts", &defaults, NULL);
-	value = json_string_value(json_object_get(json_object_get(defaults, "bridge"), key));
+	value = json_text_or(json_object_get(defaults, "bridge"), key, NULL);
 	*ret = value ? xstrdup(value) : NULL;
 
 	return r;

@@ -2,8 +2,6 @@
 /* interruption-kind - see interruption-kind.h */
 #include "lib/base/interruption-kind.h"
 
-#include <string.h>
-
 #include "lib/base/json.h"
 
 #define KEY "interruption"
@@ -35,7 +33,7 @@ void interruption_set_in_json(json_t *object, enum interruption kind)
 enum interruption interruption_from_json(const json_t *object)
 {
 	for (enum interruption kind = 0; kind < N_INTERRUPTIONS; kind++)
-		if (strcmp(json_text(object, KEY), names[kind]) == 0)
+		if (json_text_is(object, KEY, names[kind]))
 			return kind;
 
 	return INTERRUPTION_UNSET;

@@ -8,6 +8,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/strlist.h"
 #include "lib/cni/firewall-keys.h"
 
@@ -140,14 +141,11 @@ static const char *find_key_without_separators(const char *key)
 
 void config_keys_find_misspelled(json_t *doc, json_t *ret)
 {
-	const char *key;
-	json_t *value;
-
 	for (size_t i = 0; i < json_array_size(doc); i++)
 		config_keys_find_misspelled(json_array_get(doc, i), ret);
 	if (!json_is_object(doc) || has_foreign_type(doc))
 		return;
-	json_object_foreach(doc, key, value) {
+	JSON_EACH_MEMBER(key, value, doc) {
 		const char *known = find_key_without_separators(key);
 
 		if (known && strpbrk(key, "-_"))

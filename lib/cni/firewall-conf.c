@@ -2,15 +2,8 @@
 /* firewall-conf - see firewall-conf.h */
 #include "lib/cni/firewall-conf.h"
 
-#include <string.h>
-
 #include "lib/base/allow-list.h"
 #include "lib/base/json.h"
-
-static bool has_word(const json_t *firewall, const char *key, const char *word)
-{
-	return strcmp(json_text(firewall, key), word) == 0;
-}
 
 static struct firewall_list parse_list(const json_t *rules, bool is_audit)
 {
@@ -36,15 +29,15 @@ struct firewall_conf firewall_conf_parse(const json_t *firewall)
 	struct firewall_conf c = {
 		.has_firewall_config = firewall != NULL,
 		.block_routed_except = json_object_get(firewall, "blockRoutedExcept"),
-		.is_audit = has_word(firewall, "allowMode", "audit"),
+		.is_audit = json_text_is(firewall, "allowMode", "audit"),
 		.is_internal = json_is_true(internal),
 		.is_explicitly_not_internal = json_is_false(internal),
-		.strict_isolation = json_is_true(json_object_get(firewall, "strict")),
+		.strict_isolation = json_flag(firewall, "strict"),
 		.has_hairpin_key = hairpin != NULL,
-		.opens_unpublished_ports = has_word(firewall, "unpublished", "open"),
+		.opens_unpublished_ports = json_text_is(firewall, "unpublished", "open"),
 		.wants_fastpath = fastpath && !json_is_false(fastpath),
 		.forces_fastpath = fastpath && !json_is_boolean(fastpath),
-		.uses_iptables = has_word(firewall, "backend", "iptables"),
+		.uses_iptables = json_text_is(firewall, "backend", "iptables"),
 		.firewalld_zone = json_text(firewall, "firewalldZone"),
 	};
 
@@ -55,15 +48,15 @@ struct firewall_conf firewall_conf_parse(const json_t *firewall)
 			 (c.ingress.is_set && !(c.ingress.is_allow_list && c.is_audit));
 	c.wants_antispoof = (spoofchk && !json_is_false(spoofchk)) ||
 			    json_array_size(icc_except) > 0;
-	if (has_word(firewall, "ingressPolicy", "isolated"))
+	if (json_text_is(firewall, "ingressPolicy", "isolated"))
 		c.isolation = FIREWALL_ISOLATED;
-	else if (has_word(firewall, "ingressPolicy", "same-bridge"))
+	else if (json_text_is(firewall, "ingressPolicy", "same-bridge"))
 		c.isolation = FIREWALL_SAME_BRIDGE;
 	if (c.isolation == FIREWALL_ISOLATED)
 		c.icc_except = icc_except;
 	c.blocks_hairpin = c.isolation == FIREWALL_ISOLATED && !json_is_true(hairpin);
 	c.closes_unpublished_ports = c.isolation == FIREWALL_OPEN
-					     ? has_word(firewall, "unpublished", "closed")
+					     ? json_text_is(firewall, "unpublished", "closed")
 					     : !c.opens_unpublished_ports;
 
 	return c;
@@ -77,10 +70,8 @@ struct firewall_conf firewall_conf_parse_builtin(const json_t *plugin)
 bool firewall_conf_is_icc_exempt(const struct firewall_conf *conf, const struct ip_addr *ip)
 {
 	struct ip_addr exempt;
-	const json_t *item;
-	size_t i;
 
-	json_array_foreach(conf->icc_except, i, item)
+	JSON_EACH(item, conf->icc_except)
 		if (ip_parse(json_string_value(item) ?: "", &exempt) == 0 && ip_equal(&exempt, ip))
 			return true;
 

@@ -27,11 +27,11 @@ static const char *const pod_bridges[] = { DEFAULT_BRIDGE, "bridge", "cbr0", "ku
 /* Whether one plugin's config uses the bridge @name.  flannel passes "delegate" on to bridge. */
 static bool plugin_uses_bridge(const json_t *plugin, const char *name)
 {
-	const bool is_flannel = strcmp(json_text(plugin, "type"), "flannel") == 0;
+	const bool is_flannel = json_text_is(plugin, "type", "flannel");
 	const char *bridge =
 		json_text(is_flannel ? json_object_get(plugin, "delegate") : plugin, "bridge");
 
-	if (!*bridge && (is_flannel || strcmp(json_text(plugin, "type"), "bridge") == 0))
+	if (!*bridge && (is_flannel || json_text_is(plugin, "type", "bridge")))
 		bridge = DEFAULT_BRIDGE;
 
 	return strcmp(bridge, name) == 0;
@@ -46,15 +46,13 @@ static void find_config_of_bridge(const char *dir, struct leftover_bridge *b)
 	while (files && (file = readdir(files))) {
 		AUTO_FREE char *path = xasprintf("%s/%s", dir, file->d_name);
 		AUTO_JSON json_t *conf = NULL;
-		const json_t *plugin;
 		bool uses;
-		size_t i;
 
 		if (is_cni_config_name(file->d_name))
 			conf = config_file_load(AT_FDCWD, path);
 		config_keys_normalize(conf);
 		uses = plugin_uses_bridge(conf, b->name);
-		json_array_foreach(json_object_get(conf, "plugins"), i, plugin)
+		JSON_EACH(plugin, json_object_get(conf, "plugins"))
 			uses = uses || plugin_uses_bridge(plugin, b->name);
 		if (uses)
 			snprintf(b->config_file_name, sizeof(b->config_file_name), "%s",
@@ -64,11 +62,9 @@ static void find_config_of_bridge(const char *dir, struct leftover_bridge *b)
 
 static bool overlaps_network(const struct ip_net *address, const json_t *network)
 {
-	const json_t *item;
 	struct ip_net subnet;
-	size_t i;
 
-	json_array_foreach(json_object_get(network, "subnets"), i, item)
+	JSON_EACH(item, json_object_get(network, "subnets"))
 		if (ip_net_parse(json_text(item, "subnet"), &subnet) == 0 &&
 		    ip_net_overlaps(&subnet, address))
 			return true;

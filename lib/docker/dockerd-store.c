@@ -33,10 +33,8 @@ static char *read_dockerd_file(const char *path, size_t *len)
 static void add_ipam_configs(json_t *configs, const char *text)
 {
 	AUTO_JSON json_t *list = json_loads(text, 0, NULL);
-	const json_t *item;
-	size_t i;
 
-	json_array_foreach(list, i, item)
+	JSON_EACH(item, list)
 		json_array_append_new(configs,
 				      json_pack("{s:s, s:s, s:O*}", "Subnet",
 						json_text(item, "PreferredPool"), "IPRange",
@@ -88,10 +86,8 @@ struct engine_network_list *dockerd_store_read_networks(void)
 	AUTO_FREE char *bytes = read_dockerd_file(path, &len);
 	AUTO_JSON json_t *records = scan_network_records(bytes, len);
 	json_t *networks = json_array();
-	const json_t *record;
-	const char *id;
 
-	json_object_foreach(records, id, record)
+	JSON_EACH_MEMBER(id, record, records)
 		json_array_append_new(networks, convert_network_to_api_json(record));
 
 	return engine_network_list_from_docker(networks);
@@ -165,13 +161,12 @@ static json_t *scan_sandbox_record(const char *bytes, size_t len, const char *sa
 static struct dockerd_sandbox parse_sandbox(const char *bytes, size_t len, const char *sandbox)
 {
 	AUTO_JSON json_t *record = scan_sandbox_record(bytes, len, sandbox);
-	const json_t *servers = json_object_get(record, SANDBOX_SERVERS), *server;
+	const json_t *servers = json_object_get(record, SANDBOX_SERVERS);
 	struct dockerd_sandbox parsed = { .has_dns_servers = json_array_size(servers) > 0 };
-	size_t i;
 
 	snprintf(parsed.container_id, sizeof(parsed.container_id), "%s", json_text(record, "Cid"));
-	json_array_foreach(servers, i, server) {
-		if (json_is_true(json_object_get(server, "HostLoopback")))
+	JSON_EACH(server, servers) {
+		if (json_flag(server, "HostLoopback"))
 			break;
 		(void)dns_servers_add_text(&parsed.container_side_servers,
 					   json_text(server, "IPStr"), NULL);
@@ -211,16 +206,16 @@ static struct engine_container *read_sandbox_container(const char *bytes, size_t
  */
 static const json_t *find_network_record(json_t *records, const struct engine_endpoint *endpoint)
 {
-	const json_t *found = json_object_get(records, endpoint->network_id), *record;
-	const char *key = endpoint->network_name, *id;
+	const json_t *found = json_object_get(records, endpoint->network_id);
+	const char *key = endpoint->network_name;
 
 	if (found)
 		return found;
-	json_object_foreach(records, id, record)
-		if (strcmp(json_text(record, "name"), key) == 0 &&
+	JSON_EACH_MEMBER(id, record, records)
+		if (json_text_is(record, "name", key) &&
 		    strcmp(json_text(record, "created"), json_text(found, "created")) >= 0)
 			found = record;
-	json_object_foreach(records, id, record)
+	JSON_EACH_MEMBER(id, record, records)
 		if (!found && strncmp(id, key, strlen(key)) == 0)
 			found = record;
 
@@ -282,9 +277,9 @@ bool dockerd_store_has_lan_gateway(const char *sandbox)
 	engine_endpoint_foreach(container, endpoint) {
 		const json_t *record = find_network_record(records, endpoint);
 
-		if (json_is_true(json_object_get(record, "internal")))
+		if (json_flag(record, "internal"))
 			continue;
-		if (strcmp(json_text(record, "networkType"), "bridge") == 0)
+		if (json_text_is(record, "networkType", "bridge"))
 			return false;
 		has_lan |= is_lan_network(record);
 	}

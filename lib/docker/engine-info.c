@@ -28,10 +28,7 @@ struct engine_info *engine_info_from_docker(json_t *doc)
 
 static bool has_heddle_driver(const json_t *plugins)
 {
-	const json_t *name;
-	size_t i;
-
-	json_array_foreach(json_object_get(plugins, "network"), i, name)
+	JSON_EACH(name, json_object_get(plugins, "network"))
 		if (driver_kind_parse(json_string_value(name) ?: "") == DRIVER_HEDDLE)
 			return true;
 
@@ -67,7 +64,7 @@ enum engine_plugin_state engine_plugin_parse_state(const json_t *doc)
 {
 	if (!doc)
 		return ENGINE_PLUGIN_MISSING;
-	if (json_is_true(json_object_get(doc, "Enabled")))
+	if (json_flag(doc, "Enabled"))
 		return ENGINE_PLUGIN_ENABLED;
 
 	return ENGINE_PLUGIN_DISABLED;

@@ -18,14 +18,13 @@ typedef struct engine_network network_parser(json_t *doc);
 
 static void parse_docker_ipam(struct engine_network *network, const json_t *ipam)
 {
-	const json_t *subnets = json_object_get(ipam, "Config"), *subnet;
-	size_t i;
+	const json_t *subnets = json_object_get(ipam, "Config");
 
 	network->ipam_driver = json_text(ipam, "Driver");
 	network->ipam_driver_kind = driver_kind_parse(network->ipam_driver);
 	network->ipam_options = json_object_get(ipam, "Options");
 	network->subnets = xcalloc(json_array_size(subnets), sizeof(*network->subnets));
-	json_array_foreach(subnets, i, subnet)
+	JSON_EACH(subnet, subnets)
 		network->subnets[network->n_subnets++] = (struct engine_subnet){
 			.subnet = json_text(subnet, "Subnet"),
 			.gateway = json_text(subnet, "Gateway"),
@@ -36,11 +35,8 @@ static void parse_docker_ipam(struct engine_network *network, const json_t *ipam
 
 static void parse_docker_members(struct engine_network *network, json_t *containers)
 {
-	const json_t *member;
-	const char *id;
-
 	network->members = xcalloc(json_object_size(containers), sizeof(*network->members));
-	json_object_foreach(containers, id, member)
+	JSON_EACH_MEMBER(id, member, containers)
 		network->members[network->n_members++] = (struct engine_network_member){
 			.endpoint_id = json_text(member, "EndpointID"),
 			.name = json_text(member, "Name"),
@@ -57,11 +53,11 @@ static struct engine_network parse_docker_network(json_t *doc)
 		.name = json_text(doc, "Name"),
 		.driver = json_text(doc, "Driver"),
 		.created_at = json_text(doc, "Created"),
-		.is_internal = json_is_true(json_object_get(doc, "Internal")),
+		.is_internal = json_flag(doc, "Internal"),
 		.interface = "",
 		.scope = json_text(doc, "Scope"),
-		.has_ipv6 = json_is_true(json_object_get(doc, "EnableIPv6")),
-		.is_config_only = json_is_true(json_object_get(doc, "ConfigOnly")),
+		.has_ipv6 = json_flag(doc, "EnableIPv6"),
+		.is_config_only = json_flag(doc, "ConfigOnly"),
 		.config_from = json_text(json_object_get(doc, "ConfigFrom"), "Network"),
 		.options = json_object_get(doc, "Options"),
 		.labels = json_object_get(doc, "Labels"),
@@ -71,7 +67,7 @@ static struct engine_network parse_docker_network(json_t *doc)
 	network.driver_kind = driver_kind_parse(network.driver);
 	/* Docker's default network resolves no names. */
 	network.has_dns = strcmp(network.name, "bridge") != 0;
-	network.network_option = json_string_value(json_object_get(network.options, "network"));
+	network.network_option = json_text_or(network.options, "network", NULL);
 	network.has_mirror_label = json_object_get(network.labels, DOCKER_MIRROR_LABEL) != NULL;
 	parse_docker_ipam(&network, json_object_get(doc, "IPAM"));
 	parse_docker_members(&network, json_object_get(doc, "Containers"));
@@ -83,13 +79,13 @@ static struct engine_network parse_docker_network(json_t *doc)
 
 static struct engine_network parse_podman_network(json_t *doc)
 {
-	const json_t *subnets = json_object_get(doc, "subnets"), *subnet;
+	const json_t *subnets = json_object_get(doc, "subnets");
 	struct engine_network network = {
 		.id = json_text(doc, "id"),
 		.name = json_text(doc, "name"),
 		.driver = json_text(doc, "driver"),
 		.created_at = json_text(doc, "created"),
-		.is_internal = json_is_true(json_object_get(doc, "internal")),
+		.is_internal = json_flag(doc, "internal"),
 		.has_dns = !json_is_false(json_object_get(doc, "dns_enabled")),
 		.interface = json_text(doc, "network_interface"),
 		.scope = "",
@@ -97,11 +93,10 @@ static struct engine_network parse_podman_network(json_t *doc)
 		.ipam_driver = "",
 		.source_json = doc,
 	};
-	size_t i;
 
 	network.driver_kind = driver_kind_parse(network.driver);
 	network.subnets = xcalloc(json_array_size(subnets), sizeof(*network.subnets));
-	json_array_foreach(subnets, i, subnet)
+	JSON_EACH(subnet, subnets)
 		network.subnets[network.n_subnets++] = (struct engine_subnet){
 			.subnet = json_text(subnet, "subnet"),
 			.gateway = json_text(subnet, "gateway"),

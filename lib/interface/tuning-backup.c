@@ -14,6 +14,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/json-file.h"
+#include "lib/base/json.h"
 #include "lib/cni/gc.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
@@ -71,14 +72,13 @@ static json_t *tuning_backup_to_json(const struct backup *b, const struct owner 
 
 static int tuning_backup_read_sysctls(const struct jnode *n, struct backup *b, struct err *e)
 {
-	const char *path, *old, *new;
+	const char *old, *new;
 	char checked[NETSYSCTL_PATH_SIZE];
-	json_t *pair;
 	int r = jn_object(n, e);
 
 	if (r < 0)
 		return r;
-	json_object_foreach(n->json, path, pair) {
+	JSON_EACH_MEMBER(path, pair, n->json) {
 		/* The file is not trusted: its paths have to stay below /proc/sys/net, too. */
 		if (json_unpack(pair, "[s,s]", &old, &new) < 0 ||
 		    netsysctl_key_to_path(path, "", checked) < 0 || strcmp(path, checked) != 0)
@@ -93,7 +93,7 @@ static int tuning_backup_read_sysctls(const struct jnode *n, struct backup *b, s
 
 static const char *tuning_backup_owner_tag(const json_t *doc)
 {
-	return json_string_value(json_object_get(doc, "owner"));
+	return json_text_or(doc, "owner", NULL);
 }
 
 /* Two attachments can map to the same file name, so compare the owner tag. */

@@ -2,6 +2,7 @@
 /* conflist-lookup - find a plugin or a setting in a conflist; see conflist.h */
 #include <string.h>
 
+#include "lib/base/json.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/firewall-keys.h"
 #include "lib/network/conflist.h"
@@ -9,11 +10,10 @@
 
 json_t *conflist_find_plugin(const json_t *conf, const char *type)
 {
-	json_t *plugin, *part;
-	size_t i;
+	json_t *part;
 
-	json_array_foreach(json_object_get(conf, "plugins"), i, plugin) {
-		const char *name = json_string_value(json_object_get(plugin, "type"));
+	JSON_EACH(plugin, json_object_get(conf, "plugins")) {
+		const char *name = json_text_or(plugin, "type", NULL);
 
 		if (name && strcmp(name, type) == 0)
 			return plugin;
@@ -47,10 +47,7 @@ bool conflist_firewalls_differ(const json_t *a, const json_t *b, unsigned int ke
 
 json_t *network_get_ipam_config(const struct network *net)
 {
-	json_t *plugin;
-	size_t i;
-
-	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin)
+	JSON_EACH(plugin, json_object_get(net->conflist, "plugins"))
 		if (json_object_get(plugin, "ipam"))
 			return json_object_get(plugin, "ipam");
 

@@ -6,6 +6,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/network/ip-range.h"
 #include "lib/network/network.h"
@@ -25,13 +26,11 @@ int network_pairs_from_json(const struct jnode *node, void *pairs, struct err *e
 {
 	struct network_pairs *ret = pairs;
 	const bool was_empty = ret->count == 0; /* the keys of an object are unique */
-	const char *key;
-	json_t *value;
 	int r = jn_object(node, e);
 
 	if (r < 0)
 		return r;
-	json_object_foreach(node->json, key, value) {
+	JSON_EACH_MEMBER(key, value, node->json) {
 		if (!json_is_string(value))
 			continue;
 		if (was_empty)
@@ -45,13 +44,11 @@ int network_pairs_from_json(const struct jnode *node, void *pairs, struct err *e
 
 static int parse_aux_addresses(const struct jnode *node, struct network_subnet *s, struct err *e)
 {
-	const char *key;
-	json_t *value;
 	int r = jn_object(node, e);
 
 	if (r < 0)
 		return r;
-	json_object_foreach(node->json, key, value) {
+	JSON_EACH_MEMBER(key, value, node->json) {
 		const struct jnode item = { .json = value, .parent = node, .key = key };
 		struct ip_addr addr;
 

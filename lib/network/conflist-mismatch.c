@@ -169,15 +169,14 @@ static char *read_dns_servers(const struct conflist_side *side, const char *key)
 
 static char *read_routed_exemptions(const struct conflist_side *side, const char *key)
 {
-	const json_t *acl = get_key(side, key), *rule;
+	const json_t *acl = get_key(side, key);
 	char *text = json_is_array(acl) ? xstrdup("") : NULL;
-	size_t i;
 
-	json_array_foreach(acl, i, rule) {
+	JSON_EACH_AT(i, rule, acl) {
 		AUTO_FREE char *before = text;
 
 		text = xasprintf("%s%s%s", before, i > 0 ? "," : "",
-				 json_string_value(json_object_get(rule, "cidr")) ?: "any");
+				 json_text_or(rule, "cidr", "any"));
 	}
 
 	return text;
@@ -186,10 +185,8 @@ static char *read_routed_exemptions(const struct conflist_side *side, const char
 static char *read_addresses(const struct conflist_side *side, const char *key)
 {
 	char text[2 * IP_STRLEN] = "";
-	const json_t *item;
-	size_t i;
 
-	json_array_foreach(get_key(side, key), i, item)
+	JSON_EACH(item, get_key(side, key))
 		text_append(text, sizeof(text), ",", "%s", json_string_value(item) ?: "?");
 
 	return *text ? xstrdup(text) : NULL;
@@ -443,12 +440,10 @@ static void compare_setting(const struct mismatch_rule *rule, const struct netwo
 static json_t *find_ipam_range(const json_t *plugin, const struct ip_addr *ip)
 {
 	const json_t *sets = json_object_get(json_object_get(plugin, "ipam"), "ranges");
-	json_t *set, *range;
 	struct ip_net subnet;
-	size_t i, k;
 
-	json_array_foreach(sets, i, set)
-		json_array_foreach(set, k, range)
+	JSON_EACH(set, sets)
+		JSON_EACH(range, set)
 			if (ip_net_parse(json_text(range, "subnet"), &subnet) == 0 &&
 			    ip_net_contains(&subnet, ip))
 				return range;
@@ -459,10 +454,8 @@ static json_t *find_ipam_range(const json_t *plugin, const struct ip_addr *ip)
 static bool is_excluded(const json_t *range, const struct ip_addr *ip)
 {
 	struct ip_addr excluded;
-	const json_t *item;
-	size_t i;
 
-	json_array_foreach(json_object_get(range, "exclude"), i, item)
+	JSON_EACH(item, json_object_get(range, "exclude"))
 		if (ip_parse(json_string_value(item) ?: "", &excluded) == 0 &&
 		    ip_equal(&excluded, ip))
 			return true;

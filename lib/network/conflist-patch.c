@@ -30,14 +30,11 @@ static bool has_element(const json_t *array, const json_t *element)
 /* For arrays whose order has no meaning.  Elements that the user added stay. */
 static void patch_set(json_t *doc, const json_t *old, const json_t *new)
 {
-	json_t *element;
-	size_t i;
-
-	for (i = json_array_size(doc); i-- > 0;)
+	for (size_t i = json_array_size(doc); i-- > 0;)
 		if (has_element(old, json_array_get(doc, i)) &&
 		    !has_element(new, json_array_get(doc, i)))
 			json_array_remove(doc, i);
-	json_array_foreach(new, i, element)
+	JSON_EACH(element, new)
 		if (!has_element(old, element) && !has_element(doc, element))
 			json_array_append(doc, element);
 }
@@ -45,12 +42,9 @@ static void patch_set(json_t *doc, const json_t *old, const json_t *new)
 /* @sets: host-local's "ranges", an array of arrays.  Return: the range of @subnet, or NULL. */
 static json_t *find_range(const json_t *sets, const char *subnet)
 {
-	json_t *set, *range;
-	size_t i, k;
-
-	json_array_foreach(sets, i, set)
-		json_array_foreach(set, k, range)
-			if (strcmp(json_text(range, "subnet"), subnet) == 0)
+	JSON_EACH(set, sets)
+		JSON_EACH(range, set)
+			if (json_text_is(range, "subnet", subnet))
 				return range;
 
 	return NULL;
@@ -58,12 +52,11 @@ static json_t *find_range(const json_t *sets, const char *subnet)
 
 static size_t count_ranges(const json_t *sets, const char *subnet)
 {
-	json_t *set, *range;
-	size_t i, k, n = 0;
+	size_t n = 0;
 
-	json_array_foreach(sets, i, set)
-		json_array_foreach(set, k, range)
-			n += strcmp(json_text(range, "subnet"), subnet) == 0;
+	JSON_EACH(set, sets)
+		JSON_EACH(range, set)
+			n += json_text_is(range, "subnet", subnet);
 
 	return n;
 }
@@ -75,7 +68,7 @@ static size_t count_ranges(const json_t *sets, const char *subnet)
  */
 static void patch_range(const json_t *sets, json_t *in_file, json_t *old, json_t *new)
 {
-	if (strcmp(json_text(old, "ipRange"), json_text(new, "ipRange")) != 0 &&
+	if (!json_text_is(old, "ipRange", json_text(new, "ipRange")) &&
 	    count_ranges(sets, json_text(new, "subnet")) == 1) {
 		json_object_del(in_file, "rangeStart");
 		json_object_del(in_file, "rangeEnd");
@@ -89,12 +82,9 @@ static void patch_range(const json_t *sets, json_t *in_file, json_t *old, json_t
  */
 static bool has_same_subnets(const json_t *in_file, const json_t *generated)
 {
-	const json_t *subnet;
-	size_t i;
-
-	json_array_foreach(generated, i, subnet)
-		if (strcmp(json_text(subnet, "subnet"),
-			   json_text(json_array_get(in_file, i), "subnet")) != 0)
+	JSON_EACH_AT(i, subnet, generated)
+		if (!json_text_is(subnet, "subnet",
+				  json_text(json_array_get(in_file, i), "subnet")))
 			return false;
 
 	return json_is_array(in_file) && json_array_size(in_file) == json_array_size(generated);
@@ -102,10 +92,7 @@ static bool has_same_subnets(const json_t *in_file, const json_t *generated)
 
 static void patch_subnets(json_t *doc, const json_t *old, const json_t *new)
 {
-	json_t *subnet;
-	size_t i;
-
-	json_array_foreach(new, i, subnet) {
+	JSON_EACH_AT(i, subnet, new) {
 		if (i < json_array_size(old))
 			conflist_patch_object(json_array_get(doc, i), json_array_get(old, i),
 					      subnet);
@@ -117,11 +104,8 @@ static void patch_subnets(json_t *doc, const json_t *old, const json_t *new)
 /* An update removes no subnet, and adds one only together with its family, which is a new set. */
 static void patch_ranges(json_t *doc, const json_t *old, const json_t *new)
 {
-	json_t *set, *range;
-	size_t i, k;
-
-	json_array_foreach(new, i, set)
-		json_array_foreach(set, k, range) {
+	JSON_EACH(set, new)
+		JSON_EACH(range, set) {
 			json_t *old_range = find_range(old, json_text(range, "subnet"));
 			json_t *in_file = find_range(doc, json_text(range, "subnet"));
 
@@ -159,13 +143,10 @@ static void patch_key(json_t *doc, const char *key, json_t *old, json_t *new)
 
 void conflist_patch_object(json_t *doc, json_t *old, json_t *new)
 {
-	const char *key;
-	json_t *value;
-
-	json_object_foreach(old, key, value)
+	JSON_EACH_MEMBER(key, value, old)
 		if (!json_object_get(new, key))
 			patch_key(doc, key, value, NULL);
-	json_object_foreach(new, key, value)
+	JSON_EACH_MEMBER(key, value, new)
 		patch_key(doc, key, json_object_get(old, key), value);
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
@@ -29,7 +30,7 @@ int network_enable_antispoof(struct network *net, struct err *e)
 	int r;
 
 	first = json_array_get(plugins, 0);
-	type = json_string_value(json_object_get(first, "type"));
+	type = json_text_or(first, "type", NULL);
 	if (net->origin != NETWORK_OURS || !type || !supports_antispoof(net, type) ||
 	    json_array_size(plugins) != 1 || net->n_subnets == 0) {
 		r = err_msg(e, EOPNOTSUPP, "network %s does not support rootless containers",

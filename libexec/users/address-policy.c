@@ -18,6 +18,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/network/network.h"
@@ -164,7 +165,7 @@ int address_authorize_for_user(const struct address_rules *rules, const struct i
 
 void parse_cached_result(const struct cache_entry *entry, struct cni_result *ret)
 {
-	const char *version = json_string_value(json_object_get(entry->result, "cniVersion"));
+	const char *version = json_text_or(entry->result, "cniVersion", NULL);
 	const struct jnode root = jn_root(entry->result);
 	enum cni_version v = CNI_1_0_0;
 

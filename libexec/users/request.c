@@ -17,6 +17,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip-protocol.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/names/wildcard-alias.h"
@@ -25,13 +26,11 @@ static int parse_object_strictly(const struct jnode *obj, const struct jn_key *k
 				 struct err *e)
 {
 	int r = jn_object(obj, e);
-	const char *key;
-	json_t *value;
 
 	if (r < 0)
 		return r;
 	/* Reject unknown keys. */
-	json_object_foreach(obj->json, key, value) {
+	JSON_EACH_MEMBER(key, value, obj->json) {
 		size_t i = 0;
 
 		while (keys[i].name && strcmp(keys[i].name, key) != 0)

@@ -3,7 +3,6 @@
 #include "libexec/users/service-ports.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "host/base/netd-request.h"
 #include "host/base/paths.h"
@@ -16,15 +15,10 @@
 
 static bool service_publishes_port(const json_t *service, const struct port_mapping *wanted)
 {
-	const json_t *port;
-	size_t i;
-
-	json_array_foreach(json_object_get(service, "ports"), i, port)
-		if (json_integer_value(json_object_get(port, "publishedPort")) ==
-			    wanted->host_port &&
-		    strcmp(json_text(port, "protocol"), portmappings_proto_name(wanted->proto)) ==
-			    0 &&
-		    strcmp(json_text(port, "publishMode"), "ingress") == 0 &&
+	JSON_EACH(port, json_object_get(service, "ports"))
+		if (json_int(port, "publishedPort") == wanted->host_port &&
+		    json_text_is(port, "protocol", portmappings_proto_name(wanted->proto)) &&
+		    json_text_is(port, "publishMode", "ingress") &&
 		    (!ip_is_set(&wanted->host_ip) || ip_is_unspecified(&wanted->host_ip) ||
 		     service_port_covers_address(port, &wanted->host_ip)))
 			return true;
@@ -36,14 +30,12 @@ int service_ports_check_request(const struct host_conf *host_conf, const struct 
 				struct err *e)
 {
 	AUTO_JSON json_t *list = NULL;
-	const json_t *service;
-	size_t i;
 	int r;
 
 	if (rq->n_ports == 0 || netd_request_send(host_conf, "service.list", json_object(),
 						  NETD_REQUEST_MS, &list, NULL) < 0)
 		return 0;
-	json_array_foreach(json_object_get(list, "services"), i, service)
+	JSON_EACH(service, json_object_get(list, "services"))
 		for (size_t k = 0; k < rq->n_ports; k++)
 			if (service_publishes_port(service, &rq->ports[k])) {
 				r = err_msg(e, EADDRINUSE,

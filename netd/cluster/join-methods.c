@@ -216,13 +216,11 @@ static void describe_kept_ranges(const struct cluster *c, struct err *ret)
 	AUTO_JSON json_t *kept = cluster_owned_ranges_json(c, gossip_node_id(c->gossip));
 	AUTO_JSON json_t *seen = json_object();
 	char list[KEPT_SHOWN * (DEFINITION_NAME_MAX + 16) + 32] = "", id[NODE_ID_TEXT];
-	const json_t *range;
-	size_t i;
 
 	if (json_array_size(kept) == 0 || !cluster_has_other_member(c) || cluster_is_locked_out(c))
 		return;
-	json_array_foreach(kept, i, range) {
-		const char *network = json_string_value(json_object_get(range, "network"));
+	JSON_EACH(range, kept) {
+		const char *network = json_text_or(range, "network", NULL);
 		AUTO_FREE char *item = xasprintf("%s %s", network ? "network" : "pool",
 						 network ?: json_text(range, "space"));
 

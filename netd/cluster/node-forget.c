@@ -18,6 +18,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/kubernetes-node.h"
 #include "netd/loop/sockaddr.h"
@@ -99,10 +100,8 @@ static bool node_owns_addresses(const struct cluster *c, const struct node_id *i
 {
 	AUTO_JSON json_t *owned = cluster_owned_ranges_json(c, id);
 	const bool is_idle = !may_have_containers(c, id);
-	const json_t *range;
-	size_t i;
 
-	json_array_foreach(owned, i, range)
+	JSON_EACH(range, owned)
 		if (json_object_get(range, "network") &&
 		    !(is_idle && json_object_get(range, "share")))
 			return true;

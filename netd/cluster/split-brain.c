@@ -20,6 +20,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "netd/loop/sockaddr.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
@@ -36,10 +37,7 @@ static const char key_forgotten[] = "gone";
 
 static void parse_underlay_endpoints(const json_t *list, struct forgotten_node *ret)
 {
-	const json_t *entry;
-	size_t i;
-
-	json_array_foreach(list, i, entry)
+	JSON_EACH(entry, list)
 		if (ret->n_underlay_endpoints < ADVERT_ADDRS && json_is_string(entry) &&
 		    config_parse_addr(json_string_value(entry),
 				      &ret->underlay_endpoints[ret->n_underlay_endpoints]) == 0)
@@ -81,18 +79,17 @@ void split_brain_load_forgotten_nodes(struct cluster *c)
 {
 	AUTO_FREE void *value = NULL;
 	AUTO_JSON json_t *list = NULL;
-	const json_t *entry;
-	size_t len, i, id_len;
+	size_t len, id_len;
 
 	if (store_get(c->daemon->store, STORE_CLUSTER, key_forgotten, sizeof(key_forgotten), &value,
 		      &len, NULL) < 0 ||
 	    jn_parse(value, len, &list, NULL) < 0)
 		return;
-	json_array_foreach(list, i, entry) {
+	JSON_EACH_AT(i, entry, list) {
 		struct forgotten_node *node = &c->forgotten_nodes[i];
-		const char *id = json_string_value(json_object_get(entry, "id"));
-		const char *name = json_string_value(json_object_get(entry, "name"));
-		const char *address = json_string_value(json_object_get(entry, "address"));
+		const char *id = json_text_or(entry, "id", NULL);
+		const char *name = json_text_or(entry, "name", NULL);
+		const char *address = json_text_or(entry, "address", NULL);
 
 		if (i == CLUSTER_FORGOTTEN)
 			return;
@@ -101,8 +98,8 @@ void split_brain_load_forgotten_nodes(struct cluster *c)
 				   &id_len, NULL) < 0)
 			continue;
 		snprintf(node->name, sizeof(node->name), "%s", name);
-		node->is_admitter = json_is_true(json_object_get(entry, "admitter"));
-		node->forgotten_at_s = json_integer_value(json_object_get(entry, "since"));
+		node->is_admitter = json_flag(entry, "admitter");
+		node->forgotten_at_s = json_int(entry, "since");
 		parse_underlay_endpoints(json_object_get(entry, "outside"), node);
 	}
 }

@@ -7,6 +7,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "netd/cluster/private.h"
 #include "netd/cluster/token-store.h"
 #include "overlay/base/bytes.h"
@@ -62,8 +63,6 @@ static void handle_join_token_list(void *ctx, struct control_call *call, const s
 	char text[TOKENS_ID_TEXT], node[NODE_ID_TEXT + NODE_NAME_MAX];
 	struct definition def;
 	struct err e = { 0 };
-	const char *id;
-	json_t *token;
 	size_t n = 0;
 
 	if (cluster_require_up(c, &e) < 0 ||
@@ -83,6 +82,8 @@ static void handle_join_token_list(void *ctx, struct control_call *call, const s
 						      cluster_node_name(c, &def.author, node)));
 		}
 	for (size_t i = 0; i < n; i++) {
+		json_t *token;
+
 		if (tokens[i].expires_at_s <= now_s)
 			continue;
 		token = json_pack("{s:s, s:I, s:I, s:s, s:b}", "id",
@@ -94,7 +95,7 @@ static void handle_join_token_list(void *ctx, struct control_call *call, const s
 		(void)json_object_del(revoked, text);
 		(void)json_array_append_new(list, token);
 	}
-	json_object_foreach(revoked, id, token)
+	JSON_EACH_MEMBER(id, token, revoked)
 		(void)json_array_append(list, token);
 	control_reply(call, json_pack("{s:O}", "tokens", list));
 }

@@ -37,8 +37,7 @@ static int add_record(void *ctx, const void *key, size_t key_len, const void *va
 	/* This counter changed at each dockerd start, so it shows whether the records are new. */
 	if (*text == 'd')
 		json_object_set_new(ret, "number",
-				    json_sprintf("%lld", (long long)json_integer_value(
-								 json_object_get(doc, "number"))));
+				    json_sprintf("%lld", (long long)json_int(doc, "number")));
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
 		if (*text == kinds[i].letter)
 			json_object_setn(json_object_get(ret, kinds[i].name), text + 1, key_len - 1,

@@ -8,6 +8,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "netd/model/network-def.h"
 
@@ -21,10 +22,9 @@
 /* Return: the author whose last change has the lowest revision. */
 static const char *find_oldest_author(json_t *version_vector, json_int_t *ret_revision)
 {
-	const char *oldest = NULL, *key;
-	json_t *value;
+	const char *oldest = NULL;
 
-	json_object_foreach(version_vector, key, value) {
+	JSON_EACH_MEMBER(key, value, version_vector) {
 		if (oldest && json_integer_value(value) >= *ret_revision)
 			continue;
 		oldest = key;
@@ -64,7 +64,7 @@ uint32_t change_get_included_revision(const struct definition *def, const struct
 	version_vector = json_object_get(doc, INCLUDES);
 	sodium_bin2hex(key, sizeof(key), author->bytes, INCLUDES_ID);
 	if (json_object_get(version_vector, key))
-		revision = json_integer_value(json_object_get(version_vector, key));
+		revision = json_int(version_vector, key);
 	else if (json_object_size(version_vector) >= INCLUDES_MAX)
 		(void)find_oldest_author(version_vector, &revision);
 
@@ -76,10 +76,8 @@ uint32_t change_get_included_revision(const struct definition *def, const struct
 bool change_merge(json_t *before, json_t *after, json_t *current)
 {
 	bool changed = false;
-	const char *key;
-	json_t *value;
 
-	json_object_foreach(after, key, value) {
+	JSON_EACH_MEMBER(key, value, after) {
 		json_t *old_value = json_object_get(before, key),
 		       *current_value = json_object_get(current, key);
 
@@ -90,7 +88,7 @@ bool change_merge(json_t *before, json_t *after, json_t *current)
 		else
 			changed |= json_object_set(current, key, value) == 0;
 	}
-	json_object_foreach(before, key, value)
+	JSON_EACH_MEMBER(key, value, before)
 		if (!json_object_get(after, key))
 			changed |= json_object_del(current, key) == 0;
 
@@ -168,10 +166,10 @@ json_t *change_history_to_json(const struct change_history *h)
 
 int change_history_from_json(struct change_history *h, json_t *stored)
 {
-	const json_int_t revision = json_integer_value(json_object_get(stored, "revision"));
+	const json_int_t revision = json_int(stored, "revision");
 	struct change_history read = {
 		.revision = (uint32_t)revision,
-		.updated_at = (uint64_t)json_integer_value(json_object_get(stored, "updated")),
+		.updated_at = (uint64_t)json_int(stored, "updated"),
 		.recent_changes = json_object_get(stored, "recent"),
 	};
 
@@ -205,8 +203,7 @@ void change_history_record_own(struct change_history *h, json_t *before)
 
 static bool is_own_change(const json_t *entry, uint32_t revision)
 {
-	return json_is_true(json_object_get(entry, "own")) &&
-	       json_integer_value(json_object_get(entry, "revision")) == revision;
+	return json_flag(entry, "own") && json_int(entry, "revision") == revision;
 }
 
 bool change_history_is_superseded_by(const struct change_history *h, const struct definition *def,
@@ -234,8 +231,7 @@ static size_t count_overwritten_changes(const struct change_history *h,
 		json_t *entry = json_array_get(h->recent_changes, n - 1);
 
 		if (read_hex(entry, "author", author.bytes, NODE_ID_LEN) &&
-		    json_integer_value(json_object_get(entry, "revision")) >
-			    change_get_included_revision(def, &author))
+		    json_int(entry, "revision") > change_get_included_revision(def, &author))
 			break;
 	}
 
@@ -276,13 +272,11 @@ void change_history_reject(struct change_history *h, const struct definition *de
 			   uint32_t revision, json_t *settings)
 {
 	AUTO_JSON json_t *after = settings;
-	const json_t *entry;
-	size_t i;
 
 	if (definition_id_equal(&def->id, &h->change_id) ||
 	    change_get_included_revision(def, &def->author) == revision)
 		return;
-	json_array_foreach(h->recent_changes, i, entry) {
+	JSON_EACH(entry, h->recent_changes) {
 		if (!is_own_change(entry, revision))
 			continue;
 		queue_lost_change(h, &def->id, entry, after);

@@ -12,6 +12,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/network/conflist-metadata.h"
 #include "netd/model/change-history.h"
@@ -532,14 +533,12 @@ int service_edit_parse(const struct definition *def, struct service_change *ret,
 /* Return: the ports of @settings, keyed by protocol and published port, such as "tcp/8080". */
 static json_t *index_ports_by_proto_and_number(json_t *settings)
 {
-	json_t *ret = json_object(), *port;
+	json_t *ret = json_object();
 	char key[32];
-	size_t i;
 
-	json_array_foreach(json_object_get(settings, PORTS), i, port) {
-		snprintf(key, sizeof(key), "%s/%d",
-			 json_string_value(json_object_get(port, "protocol")),
-			 (int)json_integer_value(json_object_get(port, PUBLISHED)));
+	JSON_EACH(port, json_object_get(settings, PORTS)) {
+		snprintf(key, sizeof(key), "%s/%d", json_text_or(port, "protocol", NULL),
+			 (int)json_int(port, PUBLISHED));
 		json_object_set_new(ret, key, json_copy(port));
 	}
 
@@ -552,7 +551,7 @@ static bool unassign_auto_port(json_t *ports, const char *key)
 	json_t *port = json_object_get(ports, key);
 	char other[64];
 
-	if (!json_is_true(json_object_get(port, "chosen")))
+	if (!json_flag(port, "chosen"))
 		return false;
 	snprintf(other, sizeof(other), "%s again", key);
 
@@ -586,13 +585,11 @@ static int service_merge_ports(json_t *before, json_t *after, json_t *current, s
 	AUTO_JSON json_t *wanted = index_ports_by_proto_and_number(after);
 	AUTO_JSON json_t *present = index_ports_by_proto_and_number(current);
 	AUTO_JSON json_t *list = json_array();
-	const char *key;
-	json_t *port;
 	int r = resolve_port_conflicts(base, wanted, present, e);
 
 	if (r < 0 || !change_merge(base, wanted, present))
 		return r;
-	json_object_foreach(present, key, port)
+	JSON_EACH_MEMBER(key, port, present)
 		(void)json_array_append(list, port);
 	json_object_set(current, PORTS, list);
 

@@ -83,7 +83,7 @@ static void write_conflist(struct conflists *c, int dir, const char *file, const
 	const bool is_restored = before && !json_equal(before, found);
 	/* A symlink to anything but this network's conflist is replaced, and its target left alone. */
 	const bool is_same_network = is_netd_conflist(found) &&
-				     strcmp(json_text(found, "name"), json_text(doc, "name")) == 0;
+				     json_text_is(found, "name", json_text(doc, "name"));
 	const size_t flags = JSON_INDENT(2) | JSON_FILE_NEWLINE |
 			     (is_same_network ? JSON_FILE_REWRITE : 0);
 	int r;
@@ -141,12 +141,11 @@ static void reconcile_conflist(struct conflists *c, int dir, const char *name, c
 /* Macvlan networks share their subnet with a LAN, and templates reserve none. */
 static void add_local_subnets(json_t *local, const json_t *doc)
 {
-	const json_t *metadata = json_object_get(doc, "heddle"), *subnet;
-	size_t i;
+	const json_t *metadata = json_object_get(doc, "heddle");
 
-	if (strcmp(json_text(metadata, "driver"), "bridge") != 0)
+	if (!json_text_is(metadata, "driver", "bridge"))
 		return;
-	json_array_foreach(json_object_get(metadata, "subnets"), i, subnet)
+	JSON_EACH(subnet, json_object_get(metadata, "subnets"))
 		(void)json_object_set_new(local, json_text(subnet, "subnet"),
 					  json_string(json_text(doc, "name")));
 }
@@ -162,7 +161,7 @@ static bool hides_cluster_network(const char *file, const json_t *doc, const jso
 
 	return json_object_get(synced, netd_file) && strcmp(file, netd_file) < 0 &&
 	       !is_netd_conflist(doc) && !conflist_find_plugin(doc, "overlay") &&
-	       strcmp(json_text(doc, "type"), "overlay") != 0;
+	       !json_text_is(doc, "type", "overlay");
 }
 
 /* Remove netd's files of removed networks, and read the names and subnets of this host's own networks. */
@@ -225,8 +224,6 @@ void conflists_sync_to_disk(struct conflists *c)
 	AUTO_FD int dir = open_and_watch_conf_dir(c);
 	AUTO_JSON json_t *wanted = NULL;
 	AUTO_JSON json_t *synced = json_object();
-	const char *name;
-	json_t *doc;
 
 	c->failed = dir < 0;
 	if (dir < 0) {
@@ -236,7 +233,7 @@ void conflists_sync_to_disk(struct conflists *c)
 	} else {
 		json_object_clear(c->taken_names);
 		wanted = c->list_wanted(c->ctx);
-		json_object_foreach(wanted, name, doc)
+		JSON_EACH_MEMBER(name, doc, wanted)
 			reconcile_conflist(c, dir, name, doc, synced);
 		scan_other_conflists(c, dir, synced);
 		c->counters.local_name_conflicts = json_object_size(c->taken_names);

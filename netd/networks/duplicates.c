@@ -8,6 +8,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/network/conflist-metadata.h"
 #include "netd/cluster/vni-subnet-alloc.h"
@@ -28,11 +29,10 @@ struct duplicate_removal {
 /* Return: a new object, without what netd has chosen; a subnet of the cluster's pools counts as that. */
 static json_t *list_requested_settings(const struct cluster_network *n)
 {
-	json_t *settings = network_metadata_to_json(&n->def.net), *subnet;
-	size_t i;
+	json_t *settings = network_metadata_to_json(&n->def.net);
 
 	(void)json_object_del(settings, "created");
-	json_array_foreach(json_object_get(settings, "subnets"), i, subnet) {
+	JSON_EACH_AT(i, subnet, json_object_get(settings, "subnets")) {
 		if (!cluster_is_pool_subnet(n->nets->cluster, &n->def.net.subnets[i].subnet))
 			continue;
 		(void)json_object_del(subnet, "subnet");

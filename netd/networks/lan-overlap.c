@@ -18,6 +18,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/ip-json.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "netd/node/underlay.h"
 #include "netd/networks/private.h"
@@ -71,7 +72,7 @@ static bool has_subnet(const struct underlay_lan *list, size_t n, const struct i
  */
 static size_t list_own_lans(const struct networks *nets, struct underlay_lan **ret)
 {
-	json_t *local_subnets = conflists_get_local_subnets(nets->conflist_writer), *name;
+	json_t *local_subnets = conflists_get_local_subnets(nets->conflist_writer);
 	struct underlay_lan *list =
 		xcalloc(LANS_MAX + BRIDGES_MAX + json_object_size(local_subnets), sizeof(*list));
 	size_t n = nets->underlay ? underlay_list_lan_subnets(nets->underlay, LANS_MAX, list) : 0;
@@ -80,14 +81,13 @@ static size_t list_own_lans(const struct networks *nets, struct underlay_lan **r
 		nets->underlay ? underlay_list_bridge_subnets(nets->underlay, BRIDGES_MAX, bridges)
 			       : 0;
 	struct ip_net subnet;
-	const char *text;
 
 	for (size_t i = 0; i < n_bridges; i++) {
 		bridges[i].host_or_gateway_ip = bridges[i].net.addr;
 		if (!has_subnet(list, n, &bridges[i].net))
 			list[n++] = bridges[i];
 	}
-	json_object_foreach(local_subnets, text, name)
+	JSON_EACH_MEMBER(text, name, local_subnets)
 		if (ip_net_parse(text, &subnet) == 0 && !has_subnet(list, n, &subnet))
 			list[n++] = (struct underlay_lan){ .net = subnet,
 							   .host_or_gateway_ip = subnet.addr };
@@ -170,9 +170,8 @@ static int err_local_overlap(const struct cluster_network *n, const struct ip_ne
 			     const struct underlay_lan *own, struct err *e)
 {
 	char lan[IP_NET_STRLEN], text[IP_NET_STRLEN];
-	const char *name = json_string_value(
-		json_object_get(conflists_get_local_subnets(n->nets->conflist_writer),
-				ip_net_str(&own->net, lan)));
+	const char *name = json_text_or(conflists_get_local_subnets(n->nets->conflist_writer),
+					ip_net_str(&own->net, lan), NULL);
 	int r;
 
 	ip_net_str(subnet, text);
@@ -271,28 +270,26 @@ int lans_check_cluster_overlap(const struct cluster_network *n, struct err *e)
 {
 	const char *effect;
 	AUTO_JSON json_t *list = lans_overlaps_json(n);
-	const json_t *lan = json_array_get(list, 0), *candidate;
-	size_t i;
+	const json_t *lan = json_array_get(list, 0);
 	int r;
 
-	json_array_foreach(list, i, candidate)
-		if (json_is_true(json_object_get(candidate, "refuses")) &&
-		    !json_is_true(json_object_get(lan, "refuses")))
+	JSON_EACH(candidate, list)
+		if (json_flag(candidate, "refuses") && !json_flag(lan, "refuses"))
 			lan = candidate;
 	if (!lan)
 		return 0;
 
-	if (json_is_true(json_object_get(lan, "refuses")))
+	if (json_flag(lan, "refuses"))
 		effect = "which takes no containers of this network";
 	else
 		effect = "which cannot reach hosts in the overlap while it runs a "
 			 "container on this network";
 
 	r = err_cni(e, CNI_E_CONFIG, "network %s: its subnet %s overlaps %s, a %s of node %s, %s",
-		    n->def.net.name, json_string_value(json_object_get(lan, "subnet")),
-		    json_string_value(json_object_get(lan, "lan")),
-		    json_is_true(json_object_get(lan, "local")) ? "local network" : "LAN",
-		    json_string_value(json_object_get(lan, "node")), effect);
+		    n->def.net.name, json_text_or(lan, "subnet", NULL),
+		    json_text_or(lan, "lan", NULL),
+		    json_flag(lan, "local") ? "local network" : "LAN",
+		    json_text_or(lan, "node", NULL), effect);
 
 	return err_advise(e, r, ": ", "create the network with another subnet");
 }

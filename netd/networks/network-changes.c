@@ -20,6 +20,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "netd/model/network-change.h"
 #include "netd/networks/private.h"
@@ -124,8 +125,8 @@ static void load_history(struct cluster_network *n)
 	if (json_object_get(doc, "applied"))
 		(void)replace_network_def(n, json_object_get(doc, "applied"), NULL);
 	apply_settings(n, json_object_get(doc, "settings"));
-	n->containers_lack_settings = json_is_true(json_object_get(doc, "unrepaired"));
-	merge_error = json_string_value(json_object_get(doc, "dropped"));
+	n->containers_lack_settings = json_flag(doc, "unrepaired");
+	merge_error = json_text_or(doc, "dropped", NULL);
 	n->merge_error = merge_error ? xstrdup(merge_error) : NULL;
 }
 
@@ -284,9 +285,7 @@ static void reapply_lost_change(struct cluster_network *n, const struct lost_cha
 	AUTO_JSON json_t *replaced = json_array();
 	AUTO_JSON json_t *merged = network_settings_merge(&n->def.net, lost->before, lost->after,
 							  n->newest_settings, replaced);
-	const json_t *key;
 	struct err e = { 0 };
-	size_t i;
 
 	if (!json_equal(merged, n->newest_settings) &&
 	    network_publish_change(n, merged, false, &e) < 0) {
@@ -295,7 +294,7 @@ static void reapply_lost_change(struct cluster_network *n, const struct lost_cha
 		log_info("network %s was changed on two nodes at the same moment: it has both "
 			 "changes",
 			 n->def.net.name);
-		json_array_foreach(replaced, i, key)
+		JSON_EACH(key, replaced)
 			log_warning("network %s: both changes set %s, and this node's value wins",
 				    n->def.net.name, json_string_value(key));
 	}

@@ -9,6 +9,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "netd/cluster/drain-flag.h"
 #include "netd/networks/private.h"
@@ -143,6 +144,5 @@ int node_drain_check_admission(const struct networks *nets, const char *containe
 bool node_drain_is_held(const struct networks *nets, const struct endpoint_info *info)
 {
 	return info->n_names > 0 &&
-	       json_integer_value(json_object_get(nets->hold_expiry_ms_by_name, info->names[0])) >
-		       clock_ms();
+	       json_int(nets->hold_expiry_ms_by_name, info->names[0]) > clock_ms();
 }

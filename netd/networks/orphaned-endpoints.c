@@ -55,12 +55,10 @@ static struct owner get_owner(const json_t *record)
 void orphaned_endpoints_append_replaced(const struct networks *nets, json_t *lost)
 {
 	AUTO_JSON json_t *records = NULL;
-	const json_t *record;
-	size_t i;
 
 	if (plane_has_orphaned_network(nets->plane))
 		records = load_orphans(nets);
-	json_array_foreach(records, i, record) {
+	JSON_EACH(record, records) {
 		const struct owner owner = get_owner(record);
 		const char *name = json_text(record, "list");
 
@@ -77,10 +75,8 @@ void orphaned_endpoints_append_replaced(const struct networks *nets, json_t *los
 void orphaned_endpoints_prune(const struct networks *nets)
 {
 	AUTO_JSON json_t *records = load_orphans(nets);
-	const json_t *record;
-	size_t i;
 
-	json_array_foreach(records, i, record) {
+	JSON_EACH(record, records) {
 		const struct owner owner = get_owner(record);
 
 		if (if_nametoindex(owner.host_ifname) == 0)

@@ -2,7 +2,6 @@
 /* update-method - network.update, network.wait, network.repaired and network.checked; see docs/internals/control.md */
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
@@ -128,13 +127,10 @@ static int poll_pending_nodes(struct deferred_op *op, struct err *)
 	const struct wait_call *call = (struct wait_call *)op;
 	const struct cluster_network *n = networks_find_by_id(call->nets, &call->id);
 	AUTO_JSON json_t *pending = n ? network_pending_nodes_json(n) : NULL;
-	const json_t *node;
-	size_t i;
 
-	json_array_foreach(pending, i, node)
-		if (strcmp(json_text(node, "reason"), "behind") == 0 ||
-		    (strcmp(json_text(node, "reason"), "unrepaired") == 0 &&
-		     !json_is_true(json_object_get(node, "self"))))
+	JSON_EACH(node, pending)
+		if (json_text_is(node, "reason", "behind") ||
+		    (json_text_is(node, "reason", "unrepaired") && !json_flag(node, "self")))
 			return -EAGAIN;
 	/* Nodes confirm only recent revisions as free of obstacles. */
 	if (n && clock_ms() < n->obstacle_check.started_at_ms + WAIT_MS &&

@@ -8,6 +8,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "netd/networks/duplicates.h"
 #include "netd/services/private.h"
@@ -26,10 +27,9 @@ struct duplicate_removal {
 /* Return: a new object, without the ports' numbers that netd has chosen. */
 static json_t *list_requested_settings(const struct service *s)
 {
-	json_t *settings = service_settings_json(&s->settings), *port;
-	size_t i;
+	json_t *settings = service_settings_json(&s->settings);
 
-	json_array_foreach(json_object_get(settings, "ports"), i, port)
+	JSON_EACH_AT(i, port, json_object_get(settings, "ports"))
 		if (s->settings.ports[i].is_auto_assigned)
 			(void)json_object_del(port, "publishedPort");
 

@@ -93,8 +93,7 @@ static int publish_command(struct services *svcs, const json_t *command, const c
 	struct rows *rows = cluster_gossip_rows(svcs->cluster);
 	const char *id = json_text(command, "id"), *name = json_text(command, "name");
 	struct command_value value = { 0 }, published;
-	const json_t *container;
-	size_t i, len;
+	size_t len;
 
 	if (service_def_check_name(name, NULL) < 0 || strlen(id) != DEFINITION_ID_TEXT - 1 ||
 	    sodium_hex2bin(value.service.bytes, DEFINITION_ID_LEN, id, strlen(id), NULL, NULL,
@@ -103,7 +102,7 @@ static int publish_command(struct services *svcs, const json_t *command, const c
 	*key = make_key(name);
 	hash_text(directory, value.directory_hash);
 	len = (size_t)snprintf(value.names, sizeof(value.names), "%s ", name);
-	json_array_foreach(json_object_get(command, "containers"), i, container)
+	JSON_EACH(container, json_object_get(command, "containers"))
 		if (len + json_string_length(container) + 1 < sizeof(value.names))
 			len += (size_t)snprintf(value.names + len, sizeof(value.names) - len, "%s ",
 						json_string_value(container) ?: "");

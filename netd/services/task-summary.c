@@ -60,16 +60,14 @@ json_t *task_summary_list_hosts(const struct service *s)
 json_t *task_summary_list_images(const json_t *tasks)
 {
 	json_t *list = json_array();
-	const json_t *task;
-	size_t i;
 
 	/* The tasks are sorted by node, so most repetitions are adjacent. */
-	json_array_foreach(tasks, i, task) {
+	JSON_EACH(task, tasks) {
 		AUTO_JSON json_t *image =
 			json_pack("{s:s, s:s, s:s}", "node", json_text(task, "node"), "name",
 				  json_text(task, "image"), "id", json_text(task, "imageID"));
 
-		if (*json_text(image, "name") && !json_is_true(json_object_get(task, "draining")) &&
+		if (*json_text(image, "name") && !json_flag(task, "draining") &&
 		    !json_equal(image, json_array_get(list, json_array_size(list) - 1)))
 			(void)json_array_append(list, image);
 	}

@@ -14,6 +14,7 @@
  *
  * Source: CNI specification; the keys of CNI_ARGS that containerd and CRI-O set.
  */
+#include "lib/base/json.h"
 #include "plugins/chained/chained.h"
 
 #include <errno.h>
@@ -260,9 +261,9 @@ struct policy_gc {
 static int unregister_pod_if_stale(const char *id, const json_t *pod, void *data)
 {
 	const struct policy_gc *gc = data;
-	const char *network = json_string_value(json_object_get(pod, "network"));
-	const char *container = json_string_value(json_object_get(pod, "container"));
-	const char *ifname = json_string_value(json_object_get(pod, "ifname"));
+	const char *network = json_text_or(pod, "network", NULL);
+	const char *container = json_text_or(pod, "container", NULL);
+	const char *ifname = json_text_or(pod, "ifname", NULL);
 
 	if (!network || !container || !ifname || strcmp(network, gc->rq->network) != 0 ||
 	    cni_is_valid_attachment(gc->rq, container, ifname))

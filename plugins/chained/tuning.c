@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "lib/base/escape.h"
+#include "lib/base/json.h"
 #include "lib/interface/sysctl-allowlist.h"
 #include "lib/cni/attachment.h"
 #include "lib/interface/tuning-backup.h"
@@ -77,8 +78,6 @@ static int parse_tuning_keys(const struct jnode *obj, struct tuning_conf *conf, 
 {
 	const size_t n_before = conf->n_settings; /* they have a lower priority */
 	struct jnode sysctls;
-	const char *key;
-	json_t *value;
 	int r = link_tuning_from_json(obj, &conf->want, e);
 
 	if (r < 0 || !jn_get(obj, "sysctl", &sysctls))
@@ -89,7 +88,7 @@ static int parse_tuning_keys(const struct jnode *obj, struct tuning_conf *conf, 
 	conf->settings = xreallocarray(conf->settings,
 				       n_before + json_object_size(sysctls.json) + 1,
 				       sizeof(*conf->settings));
-	json_object_foreach(sysctls.json, key, value) {
+	JSON_EACH_MEMBER(key, value, sysctls.json) {
 		const struct jnode item = { .json = value, .parent = &sysctls, .key = key };
 		struct setting s = { .key = key }, *duplicate;
 

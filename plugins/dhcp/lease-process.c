@@ -69,15 +69,13 @@ static int build_dhcp_options(struct lease_process *proc, struct err *e)
 {
 	bool has_id = false;
 	char id[256] = "";
-	json_t *item;
-	size_t i;
 	int r;
 
-	json_array_foreach(proc->request.requested_options, i, item)
+	JSON_EACH(item, proc->request.requested_options)
 		if (proc->client.n_requested_options < sizeof(proc->requested_option_codes))
 			proc->requested_option_codes[proc->client.n_requested_options++] =
 				(uint8_t)json_integer_value(item);
-	json_array_foreach(proc->request.options_to_send, i, item) {
+	JSON_EACH_AT(i, item, proc->request.options_to_send) {
 		const json_t *value = json_array_get(item, 1);
 		uint8_t code = (uint8_t)json_integer_value(json_array_get(item, 0));
 
@@ -325,13 +323,13 @@ static int acquire_lease_and_respond(struct lease_process *proc, int conn, struc
 
 static int64_t get_saved_time(const struct lease_process *proc, const char *key)
 {
-	return MAX(json_integer_value(json_object_get(proc->doc, key)), 0);
+	return MAX(json_int(proc->doc, key), 0);
 }
 
 /* Resume a lease of an earlier daemon, in the state that its timers give. */
 static int resume_saved_lease(struct lease_process *proc, struct err *e)
 {
-	const char *server = json_string_value(json_object_get(proc->doc, "server"));
+	const char *server = json_text_or(proc->doc, "server", NULL);
 
 	if (ip_parse(proc->request.previous_address, &proc->lease.address.addr) < 0 || !server ||
 	    ip_parse(server, &proc->lease.server) < 0)
@@ -339,7 +337,7 @@ static int resume_saved_lease(struct lease_process *proc, struct err *e)
 	proc->expires_at = get_saved_time(proc, "expires");
 	proc->renew_at = get_saved_time(proc, "renew");
 	proc->rebind_at = get_saved_time(proc, "rebind");
-	proc->cookie = (uint64_t)json_integer_value(json_object_get(proc->doc, "cookie"));
+	proc->cookie = (uint64_t)json_int(proc->doc, "cookie");
 	if (json_object_get(proc->doc, "lost"))
 		err_msg(&proc->loss_reason, EADDRNOTAVAIL, "%s", json_text(proc->doc, "lost"));
 	proc->snapshot = json_incref(json_object_get(proc->doc, "withdrawn"));

@@ -106,21 +106,16 @@ int dhcp_address_remove(const char *ifname, const struct ip_addr *address, struc
 	return r == -EADDRNOTAVAIL ? 0 : r;
 }
 
-static uint32_t get_json_u32(const json_t *item, const char *key)
-{
-	return (uint32_t)json_integer_value(json_object_get(item, key));
-}
-
 static int restore_route_from_json(struct nl *nl, int index, const json_t *item, struct err *e)
 {
 	struct route route = { .ifindex = index,
-			       .table = get_json_u32(item, "table"),
-			       .priority = get_json_u32(item, "priority"),
-			       .mtu = get_json_u32(item, "mtu"),
-			       .advmss = get_json_u32(item, "advmss"),
-			       .scope = (int)get_json_u32(item, "scope"),
-			       .protocol = (uint8_t)get_json_u32(item, "protocol"),
-			       .onlink = json_is_true(json_object_get(item, "onlink")) };
+			       .table = (uint32_t)json_int(item, "table"),
+			       .priority = (uint32_t)json_int(item, "priority"),
+			       .mtu = (uint32_t)json_int(item, "mtu"),
+			       .advmss = (uint32_t)json_int(item, "advmss"),
+			       .scope = (int)(uint32_t)json_int(item, "scope"),
+			       .protocol = (uint8_t)(uint32_t)json_int(item, "protocol"),
+			       .onlink = json_flag(item, "onlink") };
 
 	if (ip_net_parse(json_text(item, "dst"), &route.dst) < 0)
 		return err_msg(e, EBADMSG, "cannot restore a saved route: it has no destination");
@@ -132,13 +127,11 @@ static int restore_route_from_json(struct nl *nl, int index, const json_t *item,
 
 int dhcp_address_restore(const char *ifname, json_t *snapshot, struct err *e)
 {
-	const bool no_prefix_route = json_is_true(json_object_get(snapshot, "noPrefixRoute"));
+	const bool no_prefix_route = json_flag(snapshot, "noPrefixRoute");
 	AUTO(nl_closep) struct nl *nl = NULL;
 	const int index = open_rtnetlink_for_link(ifname, &nl, e);
 	struct err step_error = { 0 };
-	const json_t *item;
 	struct ip_net net;
-	size_t i;
 	int r;
 
 	if (index < 0)
@@ -151,7 +144,7 @@ int dhcp_address_restore(const char *ifname, json_t *snapshot, struct err *e)
 	if (r < 0 && r != -EEXIST)
 		return r;
 	r = 0;
-	json_array_foreach(json_object_get(snapshot, "routes"), i, item)
+	JSON_EACH(item, json_object_get(snapshot, "routes"))
 		r = err_keep_first(r, e, restore_route_from_json(nl, index, item, &step_error),
 				   &step_error);
 

@@ -16,6 +16,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/engine-network.h"
 #include "lib/network/conflist.h"
@@ -42,8 +43,6 @@ static void complete_adopted_subnet(struct network *net, const struct engine_sub
 {
 	struct network_subnet *s;
 	struct ip_net subnet, range;
-	const json_t *value;
-	const char *name;
 	struct ip_addr ip;
 
 	if (ip_net_parse(config->subnet, &subnet) < 0)
@@ -54,7 +53,7 @@ static void complete_adopted_subnet(struct network *net, const struct engine_sub
 	if (ip_net_parse(config->ip_range, &range) == 0 && range.len >= s->subnet.len &&
 	    ip_net_contains(&s->subnet, &range.addr))
 		ip_range_set_block(s, (struct ip_net){ ip_net_first(&range), range.len });
-	json_object_foreach(config->aux_addresses, name, value)
+	JSON_EACH_MEMBER(name, value, config->aux_addresses)
 		if (ip_parse(json_string_value(value) ?: "", &ip) == 0 &&
 		    !network_subnet_is_aux_address(s, &ip))
 			network_add_aux_address(s, name, &ip);
@@ -63,10 +62,7 @@ static void complete_adopted_subnet(struct network *net, const struct engine_sub
 /* Sets the keys of @target, except "plugins", in which @after differs from @before. */
 static void apply_json_diff(json_t *target, const json_t *before, json_t *after)
 {
-	const char *key;
-	json_t *value;
-
-	json_object_foreach(after, key, value)
+	JSON_EACH_MEMBER(key, value, after)
 		if (strcmp(key, "plugins") != 0 && !json_equal(json_object_get(before, key), value))
 			json_object_set(target, key, value);
 }
@@ -79,11 +75,9 @@ static void apply_json_diff(json_t *target, const json_t *before, json_t *after)
 static int complete_adopted_network(const struct driver *d, struct network *net,
 				    const struct engine_network *entry, struct err *e)
 {
-	const json_t *value;
 	AUTO_FREE char *lease_dir = store_get_lease_dir(d->host_conf);
 	AUTO_JSON json_t *stored = json_incref(net->conflist), *before = NULL;
 	json_t *stored_ipam = network_get_ipam_config(net), *ipam_before;
-	const char *key;
 	int r = network_build_conflist(net, lease_dir, e);
 
 	if (r < 0)
@@ -92,7 +86,7 @@ static int complete_adopted_network(const struct driver *d, struct network *net,
 	ipam_before = network_get_ipam_config(net);
 	for (size_t i = 0; i < entry->n_subnets; i++)
 		complete_adopted_subnet(net, &entry->subnets[i]);
-	json_object_foreach(entry->labels, key, value)
+	JSON_EACH_MEMBER(key, value, entry->labels)
 		network_pairs_set(&net->labels, key, json_string_value(value) ?: "");
 	net->allocates_from_top = strcmp(entry->ipam_driver, "default") == 0;
 	r = network_build_conflist(net, lease_dir, e);

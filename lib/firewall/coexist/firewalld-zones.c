@@ -26,10 +26,7 @@ json_t *firewalld_zones_read(const char *helper)
 /* Whether @zone lists @ifname, by name or by a prefix that ends with a wildcard. */
 static bool has_interface(const json_t *zone, const char *ifname)
 {
-	const json_t *item;
-	size_t i;
-
-	json_array_foreach(json_object_get(zone, "interfaces"), i, item) {
+	JSON_EACH(item, json_object_get(zone, "interfaces")) {
 		const char *pattern = json_string_value(item) ?: "";
 		const size_t len = strlen(pattern);
 
@@ -45,10 +42,9 @@ static bool has_interface(const json_t *zone, const char *ifname)
 
 static char *find_interface_reason(json_t *config, const char *ifname)
 {
-	json_t *zones = json_object_get(config, "active"), *zone;
-	const char *name;
+	json_t *zones = json_object_get(config, "active");
 
-	json_object_foreach(zones, name, zone)
+	JSON_EACH_MEMBER(name, zone, zones)
 		if (strcmp(name, BRIDGE_ZONE) != 0 && has_interface(zone, ifname))
 			return xasprintf("%s is in the zone %s", ifname, name);
 	if (!has_interface(json_object_get(zones, BRIDGE_ZONE), ifname))
@@ -71,14 +67,13 @@ static const char *find_changed_setting(json_t *config, const char *zone)
 {
 	static const char *const expected[] = { "target", "forward",	 "interfaces",
 						"short",  "description", "version" };
-	json_t *settings = json_object_get(json_object_get(config, "zones"), zone), *value;
-	const char *key;
+	json_t *settings = json_object_get(json_object_get(config, "zones"), zone);
 
-	if (strcmp(json_text(settings, "target"), "ACCEPT") != 0)
+	if (!json_text_is(settings, "target", "ACCEPT"))
 		return "target";
-	if (!json_is_true(json_object_get(settings, "forward")))
+	if (!json_flag(settings, "forward"))
 		return "forward";
-	json_object_foreach(settings, key, value) {
+	JSON_EACH_MEMBER(key, value, settings) {
 		bool is_expected = strcmp(key, "sources") == 0 && strcmp(zone, SOURCE_ZONE) == 0;
 
 		for (size_t i = 0; i < ARRAY_SIZE(expected); i++)
@@ -103,11 +98,9 @@ static char *find_settings_reason(json_t *config, const char *zone)
 static bool has_zone(const json_t *policy, const char *zone)
 {
 	static const char *const sides[] = { "ingress_zones", "egress_zones" };
-	const json_t *item = NULL;
-	size_t i;
 
 	for (size_t side = 0; side < ARRAY_SIZE(sides); side++)
-		json_array_foreach(json_object_get(policy, sides[side]), i, item)
+		JSON_EACH(item, json_object_get(policy, sides[side]))
 			if (json_is_string(item) && strcmp(json_string_value(item), zone) == 0)
 				return true;
 
@@ -116,11 +109,8 @@ static bool has_zone(const json_t *policy, const char *zone)
 
 static char *find_policy_reason(json_t *config)
 {
-	const char *name;
-	json_t *policy;
-
-	json_object_foreach(json_object_get(config, "policies"), name, policy) {
-		if (json_is_true(json_object_get(policy, "disable")))
+	JSON_EACH_MEMBER(name, policy, json_object_get(config, "policies")) {
+		if (json_flag(policy, "disable"))
 			continue;
 		if (has_zone(policy, SOURCE_ZONE))
 			return xasprintf("the policy %s names the zone " SOURCE_ZONE, name);
@@ -130,8 +120,8 @@ static char *find_policy_reason(json_t *config)
 		 * Traffic within a zone is accepted before such a policy runs, so the verdict depends
 		 * on which peers share the container's zone.
 		 */
-		if (json_integer_value(json_object_get(policy, "priority")) > 0 &&
-		    has_zone(policy, "ANY") && !has_zone(policy, "HOST"))
+		if (json_int(policy, "priority") > 0 && has_zone(policy, "ANY") &&
+		    !has_zone(policy, "HOST"))
 			return xasprintf("the policy %s names ANY and has a positive priority",
 					 name);
 	}
@@ -161,12 +151,11 @@ static bool can_entry_match(const char *text, const struct ip_addr *addrs, size_
 static bool can_source_match(json_t *config, const char *source, const struct ip_addr *addrs,
 			     size_t n)
 {
-	const json_t *entries = json_object_get(json_object_get(config, "ipsets"), source), *entry;
-	size_t i;
+	const json_t *entries = json_object_get(json_object_get(config, "ipsets"), source);
 
 	if (!entries)
 		return can_entry_match(source, addrs, n);
-	json_array_foreach(entries, i, entry)
+	JSON_EACH(entry, entries)
 		if (can_entry_match(json_string_value(entry) ?: "", addrs, n))
 			return true;
 
@@ -176,14 +165,10 @@ static bool can_source_match(json_t *config, const char *source, const struct ip
 
 static char *find_other_source_reason(json_t *config, const struct ip_addr *addrs, size_t n)
 {
-	json_t *zone, *item = NULL;
-	const char *name;
-	size_t i;
-
-	json_object_foreach(json_object_get(config, "active"), name, zone) {
+	JSON_EACH_MEMBER(name, zone, json_object_get(config, "active")) {
 		if (strcmp(name, SOURCE_ZONE) == 0)
 			continue;
-		json_array_foreach(json_object_get(zone, "sources"), i, item) {
+		JSON_EACH(item, json_object_get(zone, "sources")) {
 			const char *source = json_string_value(item) ?: "";
 
 			if (can_source_match(config, source, addrs, n))

@@ -68,7 +68,7 @@ void forward_policy_init(struct forward_policy *policy, const struct cni_request
 		*policy->host_route_ifname ? attachment_nth_host_ifname(prev, 1) : "";
 	policy->is_on_local_bridge =
 		rq->enclosing_plugin_conf
-			? strcmp(json_text(rq->enclosing_plugin_conf->json, "type"), "bridge") == 0
+			? json_text_is(rq->enclosing_plugin_conf->json, "type", "bridge")
 			: !forward_bridge_is_live_overlay(policy->bridge);
 	/* The MAC of its interface in the result. */
 	for (size_t i = 0; prev && i < prev->n_ifaces; i++) {

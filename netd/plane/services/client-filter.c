@@ -21,6 +21,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/table-names.h"
@@ -252,14 +253,12 @@ int lb_prune_client_filters(struct load_balancer *lb, struct err *e)
 	const struct hash_node *n = NULL;
 	struct nft_batch batch;
 	char name[IFNAMSIZ];
-	const json_t *stale;
-	size_t i;
 	int r;
 
 	while ((n = hash_table_iterate(&lb->services, n))) {
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
-		for (i = 0; s->ingress_allow_list && i < s->n_ports; i++)
+		for (size_t i = 0; s->ingress_allow_list && i < s->n_ports; i++)
 			json_object_set_new(used, format_chain_name(&s->ports[i], name),
 					    json_true());
 	}
@@ -268,7 +267,7 @@ int lb_prune_client_filters(struct load_balancer *lb, struct err *e)
 	if (r < 0 || json_array_size(names) == 0)
 		return r;
 	nft_begin_batch(&batch, lb->nft, 0);
-	json_array_foreach(names, i, stale)
+	JSON_EACH(stale, names)
 		nft_del_chain(&batch, &(struct nft_chain){ .table = &table,
 							   .name = json_string_value(stale) });
 

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,12 +13,13 @@
 #include "host/networks/cluster-network.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/decimal.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/metrics.h"
 #include "lib/firewall/lists/allow-log.h"
+#include "lib/kernel/link-counters.h"
+#include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
 
 enum figure { CONTAINERS, USED, FREE, REFUSED, AUDITED, BYTES, PACKETS, DROPS };
@@ -121,49 +121,49 @@ static void add_network(json_t *samples, const struct network *net,
 	add_verdicts(samples, net);
 }
 
+static void add_traffic(json_t *samples, const struct inventory_endpoint *ep, const char *direction,
+			uint64_t bytes, uint64_t packets, uint64_t drops)
+{
+	char id[13];
+	const char *const labels[] = {
+		"network",   ep->network, "name",      ep->display_name,
+		"id",	     id,	  "interface", inventory_get_ifname(ep),
+		"direction", direction,	  nullptr
+	};
+
+	snprintf(id, sizeof(id), "%s", inventory_get_engine_id(ep));
+	add_sample(samples, BYTES, labels, bytes & INT64_MAX);
+	add_sample(samples, PACKETS, labels, packets & INT64_MAX);
+	add_sample(samples, DROPS, labels, drops & INT64_MAX);
+}
+
 /* Add the counters of the host's ends of the veth pairs, which receive what the containers transmit. */
 static int add_containers(json_t *samples, const struct attachment_inventory *inventory,
 			  struct err *e)
 {
-	static const int columns[] = { [BYTES] = 0, [PACKETS] = 1, [DROPS] = 3 }; /* of eight */
-	AUTO_FD int fd = open("/proc/self/net/dev", O_RDONLY | O_CLOEXEC);
-	AUTO_JSON json_t *counters = json_object();
-	AUTO_FREE char *text = nullptr;
-	size_t len;
-	int r;
+	AUTO(nl_closep) struct nl *nl = nullptr;
+	int r = nl_open(NETLINK_ROUTE, &nl, e);
 
-	if (fd < 0)
-		return err_sys(e, errno, "open /proc/self/net/dev");
-	r = file_read(fd, 64 << 20, &text, &len);
 	if (r < 0)
-		return err_sys(e, -r, "read /proc/self/net/dev");
-	for (char *rest = text, *line; (line = strsep(&rest, "\n"));) {
-		const char *name = strsep(&line, ":");
-
-		if (line)
-			json_object_set_new(counters, name + strspn(name, " "), json_string(line));
-	}
+		return r;
 	for (size_t i = 0; i < inventory->n_endpoints; i++) {
 		const struct inventory_endpoint *ep = inventory->endpoints[i];
-		const char *pos = json_text(counters, ep->host_ifname);
-		char id[13];
+		struct rtnl_link_stats64 host = { 0 };
+		struct err why = { 0 };
 
-		snprintf(id, sizeof(id), "%s", inventory_get_engine_id(ep));
-		for (int k = 0; *pos && is_in_use(ep) && k < 16; k++) {
-			const char *const labels[] = { "network",   ep->network,
-						       "name",	    ep->display_name,
-						       "id",	    id,
-						       "interface", inventory_get_ifname(ep),
-						       "direction", k < 8 ? "transmit" : "receive",
-						       nullptr };
-			json_int_t value;
-
-			pos += strspn(pos, " ");
-			value = decimal_scan(&pos, 0, INT64_MAX);
-			for (enum figure f = BYTES; f <= DROPS; f++)
-				if (columns[f] == k % 8)
-					add_sample(samples, f, labels, value);
+		if (!ep->host_ifindex || !is_in_use(ep))
+			continue;
+		r = link_counters_get(nl, ep->host_ifindex, &host, &why);
+		if (r == -ENODEV) /* the container has just left */
+			continue;
+		if (r < 0) {
+			*e = why;
+			return r;
 		}
+		add_traffic(samples, ep, "transmit", host.rx_bytes, host.rx_packets,
+			    host.rx_dropped);
+		add_traffic(samples, ep, "receive", host.tx_bytes, host.tx_packets,
+			    host.tx_dropped);
 	}
 
 	return 0;

@@ -22,14 +22,15 @@
 
 /* The programs that print the logs. */
 struct log_readers {
-	json_t *options;	 /* which heddle and both engines spell alike */
+	struct log_options options;
+	json_t *option_words;	 /* @options, which heddle and both engines spell alike */
 	json_t *command_by_task; /* for this host's tasks */
 	json_t *command_by_host; /* for the other hosts */
 };
 
 static void log_readers_clear(struct log_readers *readers)
 {
-	json_decref(readers->options);
+	json_decref(readers->option_words);
 	json_decref(readers->command_by_task);
 	json_decref(readers->command_by_host);
 }
@@ -38,7 +39,7 @@ static void log_readers_clear(struct log_readers *readers)
 static void add_task(struct log_readers *readers, const struct replica_service *engine,
 		     const char *name)
 {
-	json_t *command = replica_build_command(engine, "logs", readers->options);
+	json_t *command = replica_build_command(engine, "logs", readers->option_words);
 
 	(void)json_array_append_new(command, json_string(name));
 	(void)json_object_set_new(readers->command_by_task, name, command);
@@ -116,7 +117,7 @@ static int add_other_hosts(const struct host_conf *host_conf, const json_t *serv
 	AUTO_JSON json_t *words = json_pack("[s, s]", "logs", json_text(service, "id"));
 	AUTO_FREE char *names = NULL;
 
-	(void)json_array_extend(words, readers->options);
+	(void)json_array_extend(words, readers->option_words);
 	JSON_EACH(host, hosts) {
 		json_t *command = NULL;
 		struct err e = { 0 };
@@ -153,7 +154,7 @@ static bool run_readers(const struct log_readers *readers, const json_t *service
 		xcalloc(json_object_size(readers->command_by_task) +
 				json_object_size(readers->command_by_host) + 1,
 			sizeof(*programs));
-	AUTO_FREE char *query = docker_logs_format_query(readers->options);
+	AUTO_FREE char *query = docker_logs_format_query(&readers->options);
 	size_t n = 0;
 
 	JSON_EACH_MEMBER(name, command, readers->command_by_task)
@@ -173,37 +174,63 @@ static bool run_readers(const struct log_readers *readers, const json_t *service
 	return n == 0;
 }
 
-/* Add the option to the array @o->dest, in its long form. */
-static int parse_log_option(const struct command_option *o, const char *text, struct err *e)
+static int parse_tail(const struct command_option *o, const char *text, struct err *e)
 {
-	if (!o->value_name)
-		return json_array_append_new(o->dest, json_sprintf("--%s", o->name));
-	if (strcmp(o->name, "tail") == 0 && strcmp(text, "all") == 0)
-		return 0;
-	if (strcmp(o->name, "tail") == 0 && decimal_parse(text, 0, INT32_MAX) < 0)
-		return err_msg(e, EINVAL, "--tail %s: must be a number, or all", text);
-	if (!escape_is_printable(text))
-		return err_msg(e, EINVAL, "--%s %s: not a time", o->name, text);
+	struct log_options *options = o->dest;
+	const bool is_all = strcmp(text, "all") == 0;
 
-	return json_array_append_new(o->dest, json_sprintf("--%s=%s", o->name, text));
+	if (!is_all && decimal_parse(text, 0, INT32_MAX) < 0)
+		return err_msg(e, EINVAL, "--tail %s: must be a number, or all", text);
+	options->tail = is_all ? nullptr : text;
+
+	return 0;
+}
+
+static int parse_since(const struct command_option *o, const char *text, struct err *e)
+{
+	struct log_options *options = o->dest;
+
+	if (!escape_is_printable(text))
+		return err_msg(e, EINVAL, "--since %s: not a time", text);
+	options->since = text;
+
+	return 0;
+}
+
+/* Return: a new array. */
+static json_t *format_option_words(const struct log_options *options)
+{
+	json_t *words = json_array();
+
+	if (options->follows)
+		(void)json_array_append_new(words, json_string("--follow"));
+	if (options->tail)
+		(void)json_array_append_new(words, json_sprintf("--tail=%s", options->tail));
+	if (options->since)
+		(void)json_array_append_new(words, json_sprintf("--since=%s", options->since));
+	if (options->has_timestamps)
+		(void)json_array_append_new(words, json_string("--timestamps"));
+
+	return words;
 }
 
 int command_service_logs(const struct host_conf *host_conf, struct command_line *line,
 			 struct err *e)
 {
 	AUTO(log_readers_clear)
-	struct log_readers readers = { json_array(), json_object(), json_object() };
+	struct log_readers readers = { .command_by_task = json_object(),
+				       .command_by_host = json_object() };
 	AUTO_JSON json_t *service = NULL;
 	struct host_choice hosts = { 0 };
 	const struct command_option options[] = {
 		{ "follow", 'f', NULL, "Keep printing the new lines of the current tasks",
-		  .parse = parse_log_option, .dest = readers.options },
+		  .flag = &readers.options.follows },
 		{ "tail", 'n', "N", "Print only the last N lines of each task (all)",
-		  .parse = parse_log_option, .dest = readers.options },
+		  .parse = parse_tail, .dest = &readers.options },
 		{ "since", 0, "TIME", "Print only lines since a time, or a duration such as 10m",
-		  .parse = parse_log_option, .dest = readers.options },
-		{ "timestamps", 't', NULL, "Print each line's time", .parse = parse_log_option,
-		  .dest = readers.options },
+		  .parse = parse_since, .dest = &readers.options },
+		{ "timestamps", 't', NULL, "Print each line's time",
+		  .flag = &readers.options.has_timestamps },
 		{ "", .nested_options = service_hosts_options, .dest = &hosts },
 		{ 0 },
 	};
@@ -220,6 +247,7 @@ int command_service_logs(const struct host_conf *host_conf, struct command_line 
 		r = service_fetch(host_conf, line->argv[0], &service, e);
 	if (r < 0)
 		return r;
+	readers.option_words = format_option_words(&readers.options);
 	status = add_local_tasks(host_conf, service, &readers);
 	if (!hosts.expected_node &&
 	    add_other_hosts(host_conf, service, hosts.is_all, &readers) != COMMAND_OK)

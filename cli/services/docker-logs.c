@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <stdint.h>
 #include <stdio.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -24,24 +23,23 @@ struct frame_header {
 	uint32_t size; /* big-endian */
 };
 
-char *docker_logs_format_query(const json_t *options)
+char *docker_logs_format_query(const struct log_options *options)
 {
 	char query[256] = "stdout=1&stderr=1";
 	struct timespec now, since;
 
 	(void)clock_gettime(CLOCK_REALTIME, &now);
-	for (size_t i = 0; i < json_array_size(options); i++) {
-		const char *option = json_string_value(json_array_get(options, i)) + strlen("--");
-
-		if (strncmp(option, "since=", strlen("since=")) != 0)
-			text_append(query, sizeof(query), "&", "%s%s", option,
-				    strchr(option, '=') ? "" : "=1");
-		else if (timestamp_parse(option + strlen("since="), &now, &since) == 0)
-			text_append(query, sizeof(query), "&", "since=%lld.%09ld",
-				    (long long)since.tv_sec, since.tv_nsec);
-		else
-			return nullptr;
-	}
+	if (options->since && timestamp_parse(options->since, &now, &since) < 0)
+		return nullptr;
+	if (options->since)
+		text_append(query, sizeof(query), "&", "since=%lld.%09ld", (long long)since.tv_sec,
+			    since.tv_nsec);
+	if (options->follows)
+		text_append(query, sizeof(query), "&", "follow=1");
+	if (options->has_timestamps)
+		text_append(query, sizeof(query), "&", "timestamps=1");
+	if (options->tail)
+		text_append(query, sizeof(query), "&", "tail=%s", options->tail);
 
 	return xstrdup(query);
 }

@@ -3,10 +3,15 @@
 #ifndef SERVICES_DOCKER_LOGS_H
 #define SERVICES_DOCKER_LOGS_H
 
-#include <jansson.h>
+/* The options of `docker logs`, as the user has written them. */
+struct log_options {
+	bool follows, has_timestamps;
+	const char *tail;  /* a number of lines; NULL: all */
+	const char *since; /* a time or a duration; NULL: from the start */
+};
 
-/* Return: the query string for the long @options of `docker logs`, for free(); NULL if one is invalid. */
-char *docker_logs_format_query(const json_t *options);
+/* Return: the query string for @options, for free(); NULL if heddle cannot parse their time. */
+char *docker_logs_format_query(const struct log_options *options);
 
 /*
  * Copy the log of the container @name to the standard output and error.

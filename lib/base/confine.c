@@ -16,20 +16,32 @@
 /* A directory that every host has, and in which nothing can be created or run. */
 #define EMPTY_ROOT "/proc/self/fdinfo"
 
-int confine_drop_capabilities(uint32_t keep)
+int confine_set_capabilities(uint64_t keep, uint32_t ambient)
 {
 	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-	struct __user_cap_data_struct caps[2] = { 0 };
+	struct __user_cap_data_struct caps[_LINUX_CAPABILITY_U32S_3] = { 0 };
 
 	if (syscall(SYS_capget, &header, caps) < 0)
 		return -errno;
-	keep &= caps[0].permitted;
-	caps[0] = (struct __user_cap_data_struct){ .effective = keep, .permitted = keep };
-	caps[1] = (struct __user_cap_data_struct){ 0 };
-	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || syscall(SYS_capset, &header, caps) < 0)
+	caps[0].effective = caps[0].permitted &= (uint32_t)keep;
+	caps[1].effective = caps[1].permitted &= (uint32_t)(keep >> 32);
+	caps[0].inheritable = caps[0].permitted & ambient;
+	caps[1].inheritable = 0;
+	if (syscall(SYS_capset, &header, caps) < 0)
 		return -errno;
+	for (long cap = 0; cap < 32; cap++)
+		if ((caps[0].inheritable & 1U << cap) &&
+		    prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, cap, 0L, 0L) < 0)
+			return -errno;
 
 	return 0;
+}
+
+int confine_drop_capabilities(uint64_t keep)
+{
+	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
+		return -errno;
+	return confine_set_capabilities(keep, 0);
 }
 
 int confine_close_other_fds(int fd)

@@ -35,10 +35,13 @@ struct confinement {
 int confine_process(const struct confinement *c, struct err *e);
 
 /*
- * Drop all capabilities except those of @keep, also for programs that the process runs.
- * Return: 0 or a negative errno.
+ * Drop all capabilities except those of @keep that the process has.  Programs that it runs inherit those
+ * that are also in @ambient.  Return: 0 or a negative errno.
  */
-int confine_drop_capabilities(uint32_t keep);
+int confine_set_capabilities(uint64_t keep, uint32_t ambient);
+
+/* The same without ambient ones, and no program that the process runs can gain a privilege. */
+int confine_drop_capabilities(uint64_t keep);
 
 /* Close all descriptors above 2 except @fd.  Return: its new number, or a negative errno. */
 int confine_close_other_fds(int fd);

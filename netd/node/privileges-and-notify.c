@@ -12,38 +12,28 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/confine.h"
 #include "lib/base/err.h"
 #include "lib/base/helper-daemon.h"
 #include "netd/node/config.h"
 
 #define FIRST_UNPRIVILEGED_PORT 1024 /* lower ports need CAP_NET_BIND_SERVICE */
 
-/* The kernel's capability sets have two 32-bit words; all that netd needs are in the first. */
+/* CAP_NET_ADMIN is ambient because netd runs iptables to open other firewalls (firewall-coexist.h). */
 static int drop_unneeded_capabilities(const struct config *c, struct err *e)
 {
-	struct __user_cap_header_struct head = { .version = _LINUX_CAPABILITY_VERSION_3 };
-	struct __user_cap_data_struct caps[_LINUX_CAPABILITY_U32S_3], kept[2] = { { 0 } };
 	uint32_t keep = 1u << CAP_NET_ADMIN | 1u << CAP_NET_RAW;
+	int r;
 
 	if (c->listen.list[0].port < FIRST_UNPRIVILEGED_PORT)
 		keep |= 1u << CAP_NET_BIND_SERVICE;
-	if (syscall(SYS_capget, &head, caps) < 0)
-		return err_sys(e, errno, "drop capabilities");
-	kept[0].permitted = kept[0].effective = caps[0].permitted & keep;
-	kept[0].inheritable = kept[0].permitted & 1u << CAP_NET_ADMIN;
-	/*
-	 * CAP_NET_ADMIN is ambient because netd runs iptables to open other firewalls
-	 * (firewall-coexist.h).
-	 */
-	if (syscall(SYS_capset, &head, kept) < 0 ||
-	    (kept[0].inheritable &&
-	     prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, CAP_NET_ADMIN, 0L, 0L) < 0))
-		return err_sys(e, errno, "drop capabilities");
+	r = confine_set_capabilities(keep, 1u << CAP_NET_ADMIN);
+	if (r < 0)
+		return err_sys(e, -r, "drop capabilities");
 
 	return 0;
 }

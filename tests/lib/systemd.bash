@@ -22,11 +22,19 @@ CGROUP=heddle-systemd-${TEST_ID:-$$}
 # By host: the parent of its systemd.
 declare -gA MACHINES
 
-# install_into DIRECTORY [VARIABLE=VALUE…]: run `make install` for the build under test
+# install_into DIRECTORY [VARIABLE=VALUE…]: put there what `make install` does for the build under test.  Under tests/run, all files
+# share one installation for each build and set of variables.
 install_into() {
-	local build=${NETD%/*} sanitized=
+	local build=${NETD%/*} sanitized='' install shared
 	[[ $build != */san ]] || sanitized=1
-	make --no-print-directory -C "$TOP_DIR" BUILD="${build#"$TOP_DIR/"}" SAN=$sanitized DESTDIR="$1" "${@:2}" install
+	install=(make --no-print-directory -C "$TOP_DIR" BUILD="${build#"$TOP_DIR/"}" "SAN=$sanitized" "${@:2}" install)
+	[[ -d ${HEDDLE_RUN_DIR:-} ]] || { "${install[@]}" DESTDIR="$1"; return; }
+	shared=$HEDDLE_RUN_DIR/installed-$(cksum <<<"${install[*]}" | tr ' ' -)
+	(
+		flock 9 || exit
+		[[ -d $shared ]] || { "${install[@]}" DESTDIR="$shared.new" && mv "$shared.new" "$shared"; }
+	) 9>"$shared.lock" || return
+	mkdir -p "$1" && cp -a "$shared/." "$1"
 }
 
 # machine_mask_units DIRECTORY: those that a machine in a namespace cannot have

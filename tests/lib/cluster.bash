@@ -31,14 +31,14 @@ log_has() { netd_log "$1" | grep -qF -- "$2"; }
 netd_configure() {
 	local name=$1
 	shift
-	printf '%s\n' "name = $name" "log-level = debug" ${HEDDLE_FASTPATH:+"fastpath = $HEDDLE_FASTPATH"} "$@" |
-		on_host "$name" tee /run/netd.conf >/dev/null
+	printf '%s\n' "name = $name" "log-level = debug" ${HEDDLE_FASTPATH:+"fastpath = $HEDDLE_FASTPATH"} "$@" \
+		>"/proc/${HOST_PIDS[$name]}/root/run/netd.conf"
 }
 
 netd_run() {
 	local name=$1
 	shift
-	on_host "$name" test -e /run/netd.conf || netd_configure "$name"
+	host_has "$name" -e /run/netd.conf || netd_configure "$name"
 	on_host "$name" "$NETD" --config /run/netd.conf "$@"
 }
 
@@ -62,7 +62,7 @@ netd_has_started() {
 netd_start() {
 	local name
 	for name; do
-		on_host "$name" test -e /run/netd.conf || netd_configure "$name"
+		host_has "$name" -e /run/netd.conf || netd_configure "$name"
 		netd_reap_if_dead "$name"
 		host_background "$name" "$NETD" --config /run/netd.conf >>"$BATS_TEST_TMPDIR/$name.log" 2>&1
 		NETD_PIDS[$name]=$!
@@ -259,7 +259,7 @@ network_create() {
 
 conflist_path() { echo "/etc/cni/net.d/zz-heddle-$1.conflist"; }
 
-has_conflist() { on_host "$1" test -e "$(conflist_path "$2")"; }
+has_conflist() { host_has "$1" -e "$(conflist_path "$2")"; }
 has_no_conflist() { ! has_conflist "$@"; }
 
 # network_everywhere NAME HOST…: waits until it has its conflist on all of them

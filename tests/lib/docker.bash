@@ -21,7 +21,7 @@ need_dockerd() {
 	[[ -n $(ls /sys/fs/cgroup) ]] || skip "machine: no cgroups in /sys/fs/cgroup"
 }
 
-driver_has_socket() { on_host "$1" test -S /run/docker/plugins/heddle.sock; }
+driver_has_socket() { host_has "$1" -S /run/docker/plugins/heddle.sock; }
 
 # socket_listens HOST PATH: the socket file appears shortly before it accepts connections
 socket_listens() { [[ -n $(on_host "$1" ss -Hx state listening src "$2") ]]; }
@@ -68,7 +68,7 @@ docker_major() { docker "$1" version -f '{{.Server.Version}}' | cut -d. -f1; }
 dockerd_answers() {
 	kill -0 "${DAEMON_PIDS[$1/dockerd]}" 2>/dev/null ||
 		{ tail -n 20 "${BATS_TEST_TMPDIR:-$BATS_FILE_TMPDIR}/dockerd-$1.log" >&2; exit 1; }
-	docker_get "$1" /_ping >/dev/null
+	host_has "$1" -S /run/docker.sock && docker_get "$1" /_ping >/dev/null
 }
 
 # dockerd_command: prints the words that start it

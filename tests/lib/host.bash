@@ -36,7 +36,7 @@ hosts_setup() {
 	assert_apart || return
 	HOST_PIDS=() NETD_PIDS=() HOST_ENTER=() DAEMON_PIDS=()
 	HOSTS_MADE=0 NETD_CRASHES=
-	UNDERLAY_PID=$(hold_namespace "ip link add u0 type bridge; ip link set u0 up")
+	UNDERLAY_PID=$(hold_namespace "ip link add u0 up type bridge")
 }
 
 # unprivileged_host_start NAME: as host_start, for the first host, in a user namespace with the IDs up to 65535
@@ -48,9 +48,7 @@ unprivileged_host_start() {
 	on_host "$1" sh -ec 'ip link set lo up
 		for dir in /run /var/lib /etc/cni /etc/netns; do mkdir -p $dir && mount -t tmpfs tmpfs $dir; done
 		echo 10.99.0.1 >/run/ip'
-	on_underlay ip link add "$1-eth0" master u0 up type veth peer name eth0 netns "$pid"
-	on_host "$1" ip link set eth0 up
-	on_host "$1" ip address add 10.99.0.1/24 dev eth0
+	host_plug "$1" eth0 'address add 10.99.0.1/24 dev eth0'
 }
 
 # hosts_share: at the end of setup_file, or before a script runs another, which then has the same hosts
@@ -61,8 +59,8 @@ hosts_share() {
 
 # networks_of PID…: their network namespaces
 networks_of() {
-	local pid
-	for pid; do readlink "/proc/$pid/ns/net" || :; done
+	local paths=("${@/#//proc/}")
+	(($# == 0)) || readlink "${paths[@]/%//ns/net}" || :
 }
 
 # names_stop NETWORK…: stop heddle-log, heddle-ports, heddle-names and its supervisor.  The last two restart each other unless they are killed
@@ -216,15 +214,22 @@ apply_fix() {
 	on_host "$1" env PATH="${PLUGINS%/*}:$PATH" CNI_PATH="$PLUGINS" sh -c "$command"
 }
 
-host_ip() { on_host "$1" cat /run/ip; }
-host_ip6() { on_host "$1" cat /run/ip6; }
+# host_has HOST -e|-S PATH: `test` on the host, without a process.  PATH must have no absolute symlink.
+host_has() { test "$2" "/proc/${HOST_PIDS[$1]}/root$3"; }
 
-# host_plug NAME DEVICE: connect a device of the host to the underlay
+host_ip() { host_print_address "$1" ip; }
+host_ip6() { host_print_address "$1" ip6; }
+host_print_address() {
+	local address
+	read -r address <"/proc/${HOST_PIDS[$1]}/root/run/$2" && echo "$address"
+}
+
+# host_plug NAME DEVICE [IP-COMMAND…]: connect a device of the host to the underlay, and then run those commands of ip there
 host_plug() {
-	local port=$1-$2
-	on_host "$1" ip link add "$2" type veth peer name "$port" netns "$UNDERLAY_PID"
-	on_host "$1" ip link set "$2" up
-	on_underlay ip link set "$port" master u0 up
+	local batch
+	printf -v batch '%s\n' "link set $2 up" "${@:3}"
+	on_underlay ip link add "$1-$2" master u0 up type veth peer name "$2" netns "${HOST_PIDS[$1]}" || return
+	on_host "$1" ip -batch - <<<"$batch"
 }
 
 # host_link HOST DEVICE HOST DEVICE: a cable between two hosts; waits for the carrier, without which packets are dropped
@@ -262,9 +267,7 @@ host_mount_etc() {
 # host_make NAME [ADDRESS [ADDRESS6]]: create a host with private files, not yet connected
 host_make() {
 	HOST_PIDS[$1]=$(hold_namespace "
-		mount -t tmpfs tmpfs /run
-		mount -t tmpfs tmpfs /var/lib
-		for dir in /etc/cni /etc/netns; do mkdir -p \$dir && mount -t tmpfs tmpfs \$dir; done
+		for dir in /run /var/lib /etc/cni /etc/netns; do mount -t tmpfs -o X-mount.mkdir tmpfs \$dir; done
 		echo ${2:-} >/run/ip
 		echo ${3:-} >/run/ip6")
 }
@@ -275,9 +278,7 @@ host_start() {
 	for name; do
 		n=$((++HOSTS_MADE))
 		host_make "$name" "10.99.0.$n" "fd00:99::$n"
-		host_plug "$name" eth0
-		on_host "$name" ip address add "10.99.0.$n/24" dev eth0
-		on_host "$name" ip address add "fd00:99::$n/64" dev eth0 nodad
+		host_plug "$name" eth0 "address add 10.99.0.$n/24 dev eth0" "address add fd00:99::$n/64 dev eth0 nodad"
 	done
 }
 

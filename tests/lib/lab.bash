@@ -34,7 +34,17 @@ netns_add() {
 	for inode in $(stat -Lc %i "${@/#//run/netns/$NETNS_PREFIX-$$-}"); do
 		stale+=("/run/heddle/names/$inode" "/run/cni/heddle.attached/$inode"-*)
 	done
-	rm -rf "${stale[@]}"
+	remove_existing "${stale[@]}"
+}
+
+# remove_existing PATH…: rm -rf, which is started only if there is something to remove
+remove_existing() {
+	local path
+	for path; do
+		[[ -e $path ]] || continue
+		rm -rf "$@"
+		break
+	done
 }
 
 netns_del() {
@@ -79,7 +89,7 @@ lab_setup() {
 	in_ns host ip link set lo up
 	# heddle files a host's runtime state by the inode of its namespace, which an earlier test's host may have had.
 	inode=$(stat -Lc %i "$(netns_path host)")
-	rm -rf /run/cni/*/"$inode"{,-*}
+	remove_existing /run/cni/*/"$inode"{,-*}
 }
 
 # lab_use_host HOST: right after lab_setup, make the network of this host of host.bash the namespace "host"

@@ -8,6 +8,7 @@
 load ../../lib/cluster
 load ../../lib/engine
 load ../../lib/allow
+load compose
 
 setup() { hosts_setup; }
 teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
@@ -36,11 +37,17 @@ has_named() { [[ $(refused_containers) == "$*" ]]; }
 @test "Docker: a container keeps its name through an update and a repair, and --container takes what why takes" {
 	local id word
 	need_dockerd
+	need_compose
 	host_start a
 	allow_outside
 	docker_host a
 	network_new a web "${WEB_SUBNETS[@]}"
-	id=$(docker a run --detach --name shop-job-1 --label com.docker.compose.service=job --network-alias worker --network web --ip 10.60.0.2 bb)
+	cat >"$BATS_TEST_TMPDIR/shop.yaml" <<-END
+		services: {job: {image: bb, networks: {web: {aliases: [worker], ipv4_address: 10.60.0.2}}}}
+		networks: {web: {external: true}}
+	END
+	compose a shop up --detach
+	id=$(docker a inspect -f '{{.Id}}' shop-job-1)
 	track shop-job-1
 	names_are() { [[ $(lookup shop-job-1 2.0.60.10.in-addr.arpa PTR at=169.254.53.53) == "NOERROR $1.heddle.internal"* ]]; }
 	wait_for names_are shop-job-1

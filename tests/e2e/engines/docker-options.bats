@@ -11,6 +11,7 @@
 load ../../lib/cluster
 load ../../lib/engine
 load ../../lib/release
+load compose
 
 setup() { hosts_setup; }
 teardown() { docker_teardown; hosts_teardown; }
@@ -208,6 +209,7 @@ watcher_end() {
 
 @test "dockerd: a subnet, relay and routedSources are not overridden, and doctor advises in Compose's terms" {
 	need_dockerd
+	need_compose
 	local id fix
 	host_start a b
 	behind_router a b
@@ -219,7 +221,11 @@ watcher_end() {
 	heddle a network create --subnet 10.82.0.0/24 shop
 	on_host a rm /etc/heddle/netd.conf
 	id=$(docker a network create -d heddle --subnet 10.64.0.0/24 --gateway 10.64.0.1 shop)
-	run_on a wiki shop --stop-signal KILL --label com.docker.compose.project=blog --label com.docker.compose.service=wiki
+	cat >"$BATS_TEST_TMPDIR/blog.yaml" <<-END
+		services: {wiki: {image: bb, container_name: wiki, stop_signal: SIGKILL}}
+		networks: {default: {name: shop, external: true}}
+	END
+	compose a blog up --detach
 	[[ $(docker_ip a wiki shop) == 10.64.0.2 && $(routers) == 1 ]]
 
 	# Without the option, the relay of a network that Docker has created serves more clients than with relay=auto.

@@ -12,10 +12,12 @@
 
 load ../../lib/cluster
 load ../../lib/engine
+load compose
 
 setup() {
 	need_dockerd
 	need_podman5
+	need_compose
 	hosts_setup
 	host_start a
 	# The command without its plugins.
@@ -59,6 +61,7 @@ host_state() {
 	dockerd_start a
 	busybox_import docker a import
 	docker a network create --subnet 10.71.0.0/24 shop
+	# Compose would refuse this project's name, but any container can have the label.
 	docker a run -d --name web --network shop --network-alias www -p 8080:80 -l com.docker.compose.project='<b>' \
 		-l com.docker.compose.service=www bb httpd -f -p 80
 	docker a run -d --name client --network shop bb sh -c 'until sleep 600 | nc web 80; do sleep 1; done'
@@ -106,21 +109,26 @@ host_state() {
 }
 
 @test "root's map has the crashed services of running projects; a user's map has none, and listings ask for no stopped container" {
-	local project=com.docker.compose.project trace=$BATS_TEST_TMPDIR/trace command
-	# exits ENGINE NAME STATUS OPTION…
-	exits() { run "-$3" "$1" a run --name "$2" --network none "${@:4}" bb sh -c "exit $3"; }
+	local trace=$BATS_TEST_TMPDIR/trace command
+	# project NAME SERVICE:SCRIPT…: starts it, with containers that have the services' names
+	project() {
+		local service
+		for service in "${@:2}"; do
+			echo "  ${service%:*}: {image: bb, container_name: ${service%:*}, network_mode: bridge, command: [sh, -c, ${service#*:}]}"
+		done | sed '1i services:' >"$BATS_TEST_TMPDIR/$1.yaml"
+		compose a "$1" up --detach
+	}
 	podman5_host a
 	dockerd_start a
 	busybox_import docker a import
-	docker a run -d --name web -l $project=shop bb sleep 600
-	exits docker db 3 -l $project=shop
-	exits docker job 0 -l $project=shop
-	exits docker stopped 143 -l $project=shop
-	exits docker one-off 1 -l $project=shop -l com.docker.compose.oneoff=True
-	exits docker of-stopped-project 1 -l $project=blog
-	exits docker plain 1
-	podman5 a run -d --name wiki --network none -l $project=wiki bb sleep 600
-	exits podman5 search 4 -l $project=wiki
+	project shop 'web:sleep 600' 'db:exit 3' 'job:exit 0' 'stopped:exit 143'
+	run -1 compose a shop run --no-TTY --name one-off job false
+	project blog 'of-stopped-project:exit 1'
+	run -1 docker a run --name plain --network none bb false
+	docker a wait db job stopped of-stopped-project
+	compose_serve_podman a
+	COMPOSE_SOCKET=$PODMAN_SOCKET project wiki 'wiki:sleep 600' 'search:exit 4'
+	podman5 a wait search
 
 	for command in ps links graph; do
 		on_host a env ASAN_OPTIONS=detect_leaks=0 strace -qq -s 200 -o "$trace" "${ALONE[@]}" $command --all

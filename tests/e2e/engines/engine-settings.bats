@@ -143,6 +143,9 @@ new_subnet() {
 	[[ $(new_subnet third) == 10.89.0.0/24 ]]
 	heddle a network create by-command
 	[[ $(first_subnet by-command) == 10.89.1.0/24 ]]
+	podman5 a network create --subnet 10.89.2.0/24 theirs
+	heddle a network create next
+	[[ $(first_subnet next) == 10.89.3.0/24 ]]
 	on_host a sed -i 's/"size" = 24/"size" = 31/' $file
 	capture new_subnet fourth
 	[[ $status != 0 && $errout == *"default_subnet_pools of $file"*'the size must be from 15 to 30'* ]] || fail "too small"

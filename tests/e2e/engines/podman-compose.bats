@@ -12,7 +12,7 @@ load ../../lib/engine
 load compose
 load compose-stack
 
-ENGINE=podman5 NAME_SERVER=169.254.53.53 COMPOSE_SOCKET=/run/podman.sock
+ENGINE=podman5 NAME_SERVER=169.254.53.53 COMPOSE_SOCKET=$PODMAN_SOCKET
 
 setup() {
 	need_podman5
@@ -24,9 +24,7 @@ setup() {
 	podman5_install_driver a
 	stub_resolver a
 	listen b 7000 7001
-	host_background a "$PODMAN5_PATH/podman" system service --time 0 "unix://$COMPOSE_SOCKET" >/dev/null 2>&1
-	disown
-	wait_for on_host a curl -sf -o /dev/null --unix-socket "$COMPOSE_SOCKET" http://podman/_ping
+	compose_serve_podman a
 }
 teardown() {
 	podman5_teardown
@@ -79,6 +77,34 @@ stack_up() {
 	[[ $(at job-app-1 ip -o link) == *' mtu 1400 '* && $(at job-app-1 ip -o address) == *' 10.7.1.2/24 '* ]]
 	wait_for is_healthy || fail "$output"
 	[[ $output != *driver_opts* && $output != *heddle.opt* ]] || fail "$output"
+}
+
+podman_option() { podman5 a network inspect --format "{{index .Options \"$2\"}}" "$1"; }
+
+@test "only Compose's networks get DNS unasked, and doctor notes labels that are not in effect" {
+	cat >"$BATS_TEST_TMPDIR/shop.yaml" <<-END
+		services:
+		  app: {image: bb, networks: [default, nameless]}
+		networks:
+		  default: {driver: heddle}
+		  nameless: {driver: heddle, labels: {heddle.opt.dns: "false"}}
+	END
+	compose a shop create
+	on_host a curl -sSf --unix-socket "$COMPOSE_SOCKET" --json '{"Name": "plain", "Driver": "heddle"}' http://podman/networks/create
+	[[ $(podman_option shop_default dns) == true && $(podman_option shop_nameless dns) == false && -z $(podman_option plain dns) ]]
+	is_healthy || fail "$output"
+	[[ $output == *note*'driver_opts for the network shop_default'*heddle.opt.OPTION* ]] || fail "$output"
+
+	with_podman network update --label-add heddle.opt.icc=false shop_default
+	[[ -z $(podman_option shop_default icc) ]]
+	with_podman doctor --json | jq_true 'length == 1 and
+		(.[0].finding | startswith("the label heddle.opt.icc=false of the network shop_default is not in effect"))'
+	with_podman network update -o icc=false shop_default
+	with_podman doctor --json | jq_true 'length == 0'
+
+	podman5 a network create --label heddle.opt.allow-egress=none theirs
+	not is_healthy
+	[[ $output == *'network theirs is not in effect: its driver bridge ignores it'* ]] || fail "$output"
 }
 
 @test "a stack works after a restart, and after down and up" {

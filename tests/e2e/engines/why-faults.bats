@@ -90,21 +90,35 @@ fault_forgotten_network() {
 	works shop-app-1 lost:80
 }
 
+# start_service PROJECT SERVICE CONTAINER KEYS [NETWORKS]: a web server like that of `start`, from a Compose file with these entries
+start_service() {
+	undo "docker rm --force $3"
+	cat >"$BATS_TEST_TMPDIR/$1.yaml" <<-END
+		services: {$2: {image: bb, container_name: $3, command: httpd -f -p 80 -h /etc, $4}}
+		networks: {${5:-}}
+	END
+	compose a "$1" up --detach
+	wait_for_program "$3" 80
+}
+
 fault_service_on_engine_network() {
-	start docker cache-1 --label com.docker.compose.service=cache
-	says 1 'mon cache:80' 'cache is on the network bridge only' 'docker network connect --alias cache front cache-1'
-	run_fix
+	undo 'docker network rm store_default'
+	start_service store cache cache-1 'networks: [default]'
+	says 1 'mon cache:80' 'cache is on the network store_default only'
+	[[ $fix == 'Add front to networks of the service cache in compose.yaml'*'external: true'* ]]
+	run_compose_fix store 's/\[default\]/[default, front]/; s/^networks: {/&front: {external: true}/'
 	works mon cache:80
+	start docker queue-1 --network store_default --network-alias queue
+	says 1 'mon queue:80' 'queue is on the network store_default only' 'docker network connect --alias queue front queue-1'
+	run_fix
+	works mon queue:80
 }
 
 # Only the project batch owns the network; for the project guest, it is external.
 fault_compose_network_without_ipv6() {
-	local options='--network batch_default --label com.docker.compose.service=job --label com.docker.compose.project'
-	undo 'heddle network rm batch_default'
-	heddle a network create -o relay=off batch_default >/dev/null
-	wait_for docker_has a batch_default
-	start docker own "$options=batch" -p 8098:80
-	start docker guest "$options=guest" -p 8099:80
+	undo 'docker network rm batch_default'
+	start_service batch job own 'ports: ["8098:80"]' 'default: {driver: heddle, driver_opts: {relay: "off"}}'
+	start_service guest job guest 'ports: ["8099:80"]' 'default: {name: batch_default, external: true}'
 	says 1 '[::1]:8098' 'Set enable_ipv6: true for the network of the service job'
 	says 1 '[::1]:8099' 'give the container a network with IPv6'
 }

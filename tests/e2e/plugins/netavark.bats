@@ -109,12 +109,6 @@ nothing_left() {
 		and .ipam_options.driver == "none" and (.network_interface | startswith("hb-"))'
 	podman_create second '.ipv6_enabled = true'
 	assert_json '.subnets[0].subnet == "10.48.16.0/20" and (.subnets[1].subnet | startswith("fd")) and .ipv6_enabled'
-	# Subnets of Podman's own drivers count as in use, too.
-	on_host a sh -c "cat >$NETWORKS/theirs.json" <<<'{"name":"theirs","driver":"bridge","subnets":[{"subnet":"10.48.32.0/20"}]}'
-	capture heddle a network create third
-	assert_ok
-	capture heddle a network inspect --format '{{(index .IPAM.Config 0).Subnet}}' third
-	[[ $out == 10.48.48.0/20 ]] || fail "the next one is free"
 }
 
 @test "create: a subnet, bridge or name of another network is refused" {
@@ -244,41 +238,6 @@ move_networks() {
 	refused 'label heddle.opt.allow-egress=none contradicts option allow-egress=all'
 	podman_create bad '.labels = {"heddle.opt.mtu": "1300"} | .options = {"com.docker.network.driver.mtu": "1400"}'
 	refused 'under another name, with a different value'
-}
-
-# Compose's hash of a network that has only a name and a driver.
-BARE_SHOP=".labels[\"com.docker.compose.config-hash\"] = \"$(printf '{"name":"shop","driver":"heddle","ipam":{}}' | sha256sum | cut -c -64)\""
-
-@test "create: only Compose's networks get DNS unasked, and can refer to a network that has it" {
-	local compose='.labels = {"com.docker.compose.network": "default"}'
-	podman_create shop "$compose"
-	refused 'Podman drops driver_opts'
-	podman_create shop "$compose | $BARE_SHOP"
-	assert_json '.options.dns == "true"'
-	podman_create plain '.labels = {"com.docker.compose.project": "shop"}'
-	assert_json '.options.dns == null'
-	podman_create nameless "$compose"' | .labels["heddle.opt.dns"] = "false"'
-	assert_json '.options.dns == "false"'
-	heddle a network create web
-	podman_create joins "$compose"' | .labels["heddle.opt.network"] = "web"'
-	assert_json '.options == {network: "web"}'
-}
-
-@test "doctor notes Compose's lost driver_opts and labels that are not in effect, which change no existing network" {
-	local file=$NETWORKS/shop.json
-	podman_create shop '.labels = {"com.docker.compose.network": "default"}'" | $BARE_SHOP"
-	capture heddle a doctor
-	((status == 0)) && [[ $out == *'note'*'driver_opts for the network shop'*heddle.opt.OPTION* ]] || fail "a note"
-	heddle a network update --label-add heddle.opt.icc=false shop
-	on_host a cat "$file" | jq_true '.options.icc == null'
-	capture heddle a doctor --json
-	assert_json 'length == 1 and (.[0].finding | startswith("the label heddle.opt.icc=false of the network shop is not in effect"))'
-	heddle a network update -o icc=false shop
-	capture heddle a doctor --json
-	assert_json 'length == 0'
-	on_host a tee "$NETWORKS/theirs.json" <<<'{"name": "theirs", "driver": "bridge", "labels": {"heddle.opt.allow-egress": "none"}}'
-	capture heddle a doctor
-	((status == 1)) && [[ $out == *'network theirs is not in effect: its driver bridge ignores it'* ]] || fail "a warning"
 }
 
 # ---- containers -------------------------------------------------------------

@@ -114,6 +114,40 @@ first_subnet() { heddle a network inspect --format '{{(index .IPAM.Config 0).Sub
 	heddle a network create --subnet 10.48.0.0/20 fixed
 }
 
+# assert_ipv6_port_leads_to PORT CONTAINER: for host b
+assert_ipv6_port_leads_to() {
+	local name
+	name=$(on_host b curl -sS --noproxy '*' --max-time 30 "http://[$(host_ip6 a)]:$1/hostname")
+	[[ $name == "$2" ]] || fail "the port of $2 leads to $name"
+}
+
+# web_server NAME [OPTION…]: on the network NAME; it serves its name
+web_server() {
+	docker a run --detach --name "$1" --hostname "$1" --network "$1" "${@:2}" bb httpd -f -p 80 -h /etc
+	track "$1"
+	wait_for_server tcp 80 at "$1"
+}
+
+@test "Docker: with an IPv6 pool, its next networks work beside one that the command has created" {
+	local fault='heddle and dockerd take the same subnet from an IPv6 pool of daemon.json'
+	need_dockerd
+	host_start a b
+	on_host a tee /run/daemon.json <<<'{"default-address-pools": [{"base": "172.28.0.0/16", "size": 24}, {"base": "fd28::/48", "size": 64}]}'
+	docker_host a --config-file /run/daemon.json
+	(($(docker_major a) >= 27)) || skip "this Docker forwards no published port to a container's IPv6 address"
+	heddle a network create --ipv6 proxy
+	wait_for docker_has a proxy
+	web_server proxy -p 8080:80
+	assert_ipv6_port_leads_to 8080 proxy
+
+	known_fault "$fault, so Docker cannot create a heddle network" '*Pool overlaps*' network_new a blog --ipv6
+	docker a network create --ipv6 shop
+	web_server shop -p 8081:80
+	known_fault "$fault, so a published port leads to another container" 'the port of shop leads to proxy' \
+		assert_ipv6_port_leads_to 8081 shop
+	assert_ipv6_port_leads_to 8080 proxy
+}
+
 # new_subnet NAME [OPTION…]: creates a network through Podman
 new_subnet() {
 	podman5 a network create --driver heddle "${@:2}" "$1" >/dev/null &&

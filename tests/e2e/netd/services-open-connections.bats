@@ -288,3 +288,42 @@ outlasts_host_e() {
 	deadline=$((SECONDS + 180))
 	outlasts_host_e busy idle
 }
+
+is_reset() { [[ $(crowd again "$1") == reset ]]; }
+
+# wait_until_reset NAME: all these connections send requests at once, until each gets an error
+wait_until_reset() {
+	local path job jobs=()
+	for path in "${PATHS[@]}"; do
+		wait_for 60 is_reset "$1-$path" 3>&- &
+		jobs+=($!)
+	done
+	for job in "${jobs[@]}"; do wait "$job"; done
+}
+
+# have_received WORD CONNECTION…: sets $missing to the results of the others, without duplicates
+have_received() {
+	local name
+	missing=$(for name in "${@:2}"; do crowd peek "$name"; done | sed "/^$1\$/d" | sort -u | xargs)
+	[[ -z $missing ]]
+}
+assert_received() { wait_for 5 have_received "$@" || fail "in place of the message, listeners have received: $missing"; }
+
+# bats test_tags=slow
+@test "after an outage that resets a service's waiting clients, those that only listen get its next message" {
+	start b
+	connected b broker
+	hold_all listener broker b/broker-1
+	wait_for holds b/broker-1 direct "$(place a client)" "${ADDRESSES[broker]% *}" 80
+
+	cut b
+	wait_until_reset broker
+	joined
+	settle a b c
+	hold_all later broker b/broker-1
+
+	crowd push b/broker-1 news
+	assert_received news direct "${PATHS[@]/#/later-}"
+	known_fault "after a host's outage, a service's clients that only listen stay connected and receive nothing" \
+		'*listeners have received: nothing' assert_received news "${PATHS[@]/#/listener-}"
+}

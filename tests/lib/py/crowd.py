@@ -18,6 +18,8 @@ network namespace; NAME is "HOST/CONTAINER", and END of "HOST/" is the end of al
 	clients NAME NETNS COUNT ADDRESS PORT	so many, which connect again and again
 	hold NAME NETNS ADDRESS PORT	a connection that stays; the line of its server
 	again NAME			one more request on it; the line, or why there is none
+	push NAME WORD			that server sends WORD, unasked, on each of its connections
+	peek NAME			what has arrived unasked on a held connection, "nothing", or its error; sends nothing
 	drop NAME			its end
 	now				seconds, for the next one
 	report FROM			of all requests of clients that began since then, as JSON:
@@ -258,6 +260,19 @@ class Crowd:
         except OSError as e:
             return why(e) + "\n"
 
+    async def push(self, name, word):
+        for each in self.tasks[name].open:
+            if isinstance(each, asyncio.WriteTransport) and isinstance(each.get_protocol(), Http):
+                each.write(f"{word}\n".encode())
+
+    async def peek(self, name):
+        try:
+            return self.held[name].socket.recv(4096, socket.MSG_PEEK).decode() or "closed\n"
+        except BlockingIOError:
+            return "nothing\n"
+        except OSError as e:
+            return why(e) + "\n"
+
     async def drop(self, name):
         self.held.pop(name).socket.close()
 
@@ -309,7 +324,7 @@ class Crowd:
 
     async def command(self, reader, writer):
         commands = {"serve": self.serve, "end": self.end, "ask": self.ask, "clients": self.start, "hold": self.hold,
-                    "each": self.each, "talk": self.talk, "heard": self.heard,
+                    "each": self.each, "talk": self.talk, "heard": self.heard, "push": self.push, "peek": self.peek,
                     "again": self.again, "drop": self.drop, "now": self.now, "report": self.report}
         name, *words = (await reader.readline()).decode().split()
         try:

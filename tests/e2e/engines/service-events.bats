@@ -19,10 +19,15 @@ need_podman_units() {
 	[[ -e /lib/systemd/system/podman-restart.service ]] || skip "there is no podman-restart.service: apt-get install podman"
 }
 
-events() { "$TOP_DIR/tests/scenarios/service-events/run" "$@" 3>&-; }
+events() { "$TOP_DIR/tests/scenarios/service-events/run" "$@"; }
 
 @test "a host's maintenance, a restart of netd and a task's replacement fail no new connection, and a power cut refuses none" {
 	events attach node-drain node-undrain netd-of-task netd-of-clients replace move power-cycle power-cut
+}
+
+# bats test_tags=slow
+@test "with public addresses these events fail no more, and a task sends from its published port" {
+	events --public attach call-out node-drain node-undrain netd-of-task netd-of-clients replace move power-cycle power-cut
 }
 
 @test "Docker with install --drain: a forced removal refuses no connection" {

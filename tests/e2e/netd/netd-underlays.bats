@@ -35,6 +35,11 @@ teardown() { hosts_teardown; }
 	scenario cloud-to-private
 }
 
+# bats test_tags=slow
+@test "between public addresses, an overlay with default settings works and leaks nothing" {
+	scenario cloud-public
+}
+
 @test "a node does not leave its private address for a private member's answer through a router" {
 	scenario campus-lease-lost
 }

@@ -20,6 +20,7 @@ EVENTS='
 	node-undrain	a,b	a,b,c+	none		none		stay	`node drain --off`
 	netd-of-task	a,b,c	a,b,c	none		none		stay	netd restarts on the host of a task
 	netd-of-clients	a,b,c	a,b,c	none		none		stay	netd restarts on the host of the clients
+	call-out	a,b,c	a,b,c	none		none		stay	a task sends from its published UDP port
 	replace		a,b,c	a,b,c+	none		none		end	a drained task is replaced at its address
 	move		a,c	a,b+	none		none		end	… by one on another host
 	power-cycle	a,b,c	a,b	established	established	end	a power cut; the host returns without its task
@@ -65,6 +66,32 @@ restart_netd() {
 }
 cause_netd-of-task() { restart_netd c; }
 cause_netd-of-clients() { restart_netd a; }
+
+# peer_answers PORT: a datagram that c's task sends from that port.
+peer_answers() { [[ $(on_machine c ip netns exec task socat -t 1 - "UDP:$LAN.254:5060,sourceport=$1" <<<hello) == hello ]]; }
+assert_peer_answers() { wait_for 5 peer_answers "$1" || fail "the peer does not answer a datagram from port $1"; }
+
+# As SIP and WireGuard do.  The task's server leaves the second port free.
+prepare_call-out() {
+	on_machine a heddle service update --publish-add 5060:5060/udp hello
+	daemon_start outside peer socat UDP-RECVFROM:5060,fork PIPE
+	wait_for_server udp 5060 on_host outside
+	wait_for has_second_port c
+}
+has_second_port() { on_machine "$1" nft list set inet heddle_services served4 | grep -qw 5060; }
+cause_call-out() {
+	wait_for peer_answers 5061
+	if [[ -n $PUBLIC ]]; then
+		known_fault 'on hosts with public addresses, a task cannot send from its published UDP port' \
+			'the peer does not answer a datagram from port 5060' assert_peer_answers 5060
+	else
+		assert_peer_answers 5060
+	fi
+}
+undo_call-out() {
+	daemon_stop outside peer
+	on_machine a heddle service update --publish-rm 5060/udp hello
+}
 
 # replace_task HOST: c's task has a successor on HOST, with the same address
 replace_task() {

@@ -94,10 +94,13 @@ save_docker() { save_iptables "$1"; }
 
 # ---- nftables -------------------------------------------------------------------
 
-# The file of an enabled nftables.service.  ARGUMENT adds a `forward` chain, or begins the file with `flush ruleset`.
+# The file of an enabled nftables.service.  ARGUMENT adds a `forward` chain, begins the file with `flush ruleset`, or with
+# `ports` opens only the ports that the starting guide names.
 policy_nftables() {
 	local first='table inet filter; delete table inet filter' forward=''
 	local usual='policy drop; ct state invalid drop; ct state established,related accept'
+	local wireguard='iifname { heddle-wg0, heddle-wg1, heddle-wg-all } udp dport 4789 accept'
+	[[ $ARGUMENT != ports ]] || wireguard=
 	[[ $ARGUMENT != flush ]] || first='flush ruleset'
 	[[ $ARGUMENT != forward ]] ||
 		forward="chain forward { type filter hook forward priority filter; $usual; meta mark & 0x2000000 == 0x2000000 accept; }"
@@ -109,7 +112,7 @@ policy_nftables() {
 				iif lo accept; meta l4proto { icmp, ipv6-icmp } accept; meta l4proto { tcp, udp } th dport 22 accept
 				iifname eth0 tcp dport 4794 accept; iifname eth0 udp dport { 4789, 4794, 51840, 51841 } accept
 				ip daddr 169.254.53.53 meta l4proto { tcp, udp } th dport 53 accept
-				iifname { heddle-wg0, heddle-wg1, heddle-wg-all } udp dport 4789 accept
+				$wireguard
 				iifname heddle-wg-all meta l4proto { tcp, udp } th dport 4794 accept
 			}
 			$forward
@@ -126,7 +129,7 @@ policy_bans() {
 	on_host "$1" nft -f - <<-END
 		table inet bans; delete table inet bans
 		table inet bans {
-			set v4 { type ipv4_addr; flags timeout; elements = { 10.99.0.66 timeout 1h }; }
+			set v4 { type ipv4_addr; flags timeout; elements = { $LAN.66 timeout 1h }; }
 			set v6 { type ipv6_addr; flags timeout; elements = { 2001:db8::66 timeout 1h }; }
 			chain input { type filter hook input priority -10; $drops; }
 			chain forward { type filter hook forward priority -10; $drops; }
@@ -154,7 +157,7 @@ policy_exit_node() {
 	cable "$1" vpn0 "vpn-$1" "100.64.$n.2/24"
 	on_underlay sh -ec "ip address add 100.64.$n.1/24 dev vpn-$1; ip address add fd7a:$n::1/64 dev vpn-$1 nodad"
 	does "$1" "ip address add fd7a:$n::2/64 dev vpn0 nodad
-		ip route add default via 100.64.$n.1 table 52; ip route add throw 10.99.0.0/24 table 52
+		ip route add default via 100.64.$n.1 table 52; ip route add throw $LAN.0/24 table 52
 		ip route add default via fd7a:$n::1 table 52; ip route add throw 2001:db8::/64 table 52"
 	for family in -4 -6; do
 		does "$1" "ip $family rule add priority 5210 fwmark 0x80000/0xff0000 lookup main; ip $family rule add priority 5270 lookup 52"

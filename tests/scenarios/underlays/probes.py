@@ -25,9 +25,11 @@ from concurrent.futures import ThreadPoolExecutor
 sys.path.append(os.path.join(os.path.dirname(__file__), "../../lib/py"))
 from netns import enter  # noqa: E402
 
+PLACES, OPTIONS, LIMIT = sys.argv[1], sys.argv[2].split(), sys.argv[3]
+LAN = "198.51.100" if "public" in OPTIONS else "10.99.0"
 ADDRESSES = {
-    "a": ("10.99.0.1", "2001:db8::1"),
-    "b": ("10.99.0.2", "2001:db8::2"),
+    "a": (f"{LAN}.1", "2001:db8::1"),
+    "b": (f"{LAN}.2", "2001:db8::2"),
     "localhost": ("127.0.0.1", "::1"),
     "world": ("203.0.113.9", "2001:db8:9::9"),
     "app": ("10.10.0.2", "fd10::2"),
@@ -83,7 +85,6 @@ PATIENCE_S = 60  # until a probe must work
 LIMIT_PATIENCE_S = 6  # for one that the row's limit covers
 INTERVAL_S = 0.1  # between the messages of a flow
 
-PLACES, OPTIONS, LIMIT = sys.argv[1], sys.argv[2].split(), sys.argv[3]
 FAMILIES = "4" if "ipv4" in OPTIONS else "46"
 
 

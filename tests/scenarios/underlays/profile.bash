@@ -4,7 +4,8 @@
 # profile - run a row of profiles.txt, and compare its wrong cells with limits.txt
 #
 # The hosts a and b have the row's policy.  a has the clients' containers, and b the tasks of two services, one of them on an
-# encrypted network.  The hosts `client` and `banned` share their LAN, and the underlay is the router and the internet.
+# encrypted network; with the option `public`, the other is encrypted by default.
+# The hosts `client` and `banned` share their LAN, and the underlay is the router and the internet.
 #
 # A cell is one probe of probes.py at one step.  The steps are these, or those that STEPS names:
 #
@@ -41,6 +42,7 @@ on_both() { "$1" a; "$1" b; }
 
 profile_hosts() {
 	local host bridged=0
+	! has_option public || LAN=198.51.100
 	mkdir "$BATS_TEST_TMPDIR/places"
 	place world "/proc/$UNDERLAY_PID/ns/net"
 	on_underlay sysctl -qew net.bridge.bridge-nf-call-ip{,6}tables=0
@@ -54,7 +56,7 @@ profile_hosts() {
 	unset 'OWN[client]' 'OWN[banned]'
 	on_underlay sh -ec 'ip address add 2001:db8::fe/64 dev lan nodad
 		ip address add 203.0.113.9/32 dev lo; ip address add 2001:db8:9::9/128 dev lo'
-	does client 'ip route add 10.10.0.0/24 via 10.99.0.1; ip route add fd10::/64 via 2001:db8::1'
+	does client "ip route add 10.10.0.0/24 via ${OWN[a]}; ip route add fd10::/64 via 2001:db8::1"
 	for host in a b; do
 		host_mount_etc "$host"
 		on_host "$host" sysctl -qew net.bridge.bridge-nf-call-ip{,6}tables=$bridged
@@ -85,6 +87,44 @@ service() {
 	container b "$1-task" "$1" "$2" 12 --alias "$1-web"
 	heddle a service create --network "$1" --ip "10.$2.0.20" "${ipv6[@]}" -p "$3:80" -p "$3:80/udp" "$1-web" >/dev/null
 	serve "$1-task:80"
+}
+
+# ---- a firewall that lacks the rule for encrypted networks ------------------------
+
+trial_carries() { in_container a trial ping -q -n -c 1 -W 1 "$(container_address b trial 4)" >/dev/null; }
+
+attach_to_trial() {
+	local host
+	network_everywhere trial a b
+	for host in a b; do container_attach "$host" trial --network trial; done
+}
+
+assert_trial_works_or_is_refused() {
+	local host
+	capture heddle a network create --driver overlay trial
+	if ((status == 0)); then
+		attach_to_trial
+		wait_for 5 trial_carries || { echo 'the overlay was created, and carries nothing'; return 1; }
+	else
+		[[ $errout == *heddle-wg* && $errout == *4789* ]] || fail "the refusal should name the missing rule"
+		for host in a b; do not heddle "$host" network inspect trial; done
+	fi
+}
+
+# add_missing_rule: an overlay with default settings may be refused before it, and works after it
+add_missing_rule() {
+	local host
+	known_fault 'an overlay that is encrypted by default is created although the firewall lets it carry nothing' \
+		'the overlay was created, and carries nothing' assert_trial_works_or_is_refused
+	ARGUMENT=
+	on_both "policy_$POLICY"
+	if ! has_conflist a trial; then
+		heddle a network create --driver overlay trial
+		attach_to_trial
+	fi
+	wait_for trial_carries
+	for host in a b; do heddle "$host" detach trial; done
+	wait_for heddle a network rm trial
 }
 
 # ---- the steps ------------------------------------------------------------------
@@ -149,6 +189,14 @@ step_nft_save() { under_traffic on_both load_listing; }
 
 # ---- a row ----------------------------------------------------------------------
 
+# count_clear_vxlan: for nothing_leaked, TCP and UDP of both families inside VXLAN on the LAN
+count_clear_vxlan() {
+	local rule='add rule bridge wires in udp dport 4789 @th,224,16'
+	on_underlay nft "add table bridge wires; add counter bridge wires plain
+		add chain bridge wires in { type filter hook prerouting priority 0; }
+		$rule 0x800 @th,312,8 { 6, 17 } counter name plain; $rule 0x86dd @th,288,8 { 6, 17 } counter name plain"
+}
+
 # judge_cells ROW LIMIT-ROW LIMIT-NAME: the last two are "" without a limit
 judge_cells() {
 	local wrong
@@ -173,9 +221,12 @@ profile() {
 	cluster_form
 	key_share b a >/dev/null
 	repair_watch a b
+	[[ $ARGUMENT != ports ]] || add_missing_rule
 	service plain 20 8081
 	has_option ipv4 || service secret 21 8082 -o encrypted
+	! has_option public || count_clear_vxlan
 	serve world:80 a:22 a:9000
 	for STEP in ${STEPS:-bare start late rotate reload save nft_save}; do "step_$STEP"; done
 	judge_cells "$1" "$limit" "$name"
+	! has_option public || nothing_leaked || fail "$1: the probes have crossed the LAN in clear text"
 }

@@ -115,9 +115,10 @@ admits() { on_host "$1" nft list table inet heddle_overlay | grep -qF "${OWN[$2]
 filter_dropped() { on_host "$1" nft list chain inet heddle_overlay "$2" | grep -q 'packets [1-9]'; }
 
 traffic_start() {
-	local host encrypted=false
-	! has_option encrypted || encrypted=true
-	heddle a network create --scope swarm --subnet 10.20.0.0/16 -o encrypted=$encrypted web >/dev/null
+	local host options=(-o encrypted=false)
+	! has_option encrypted || options=(-o encrypted)
+	! has_option default || options=()
+	heddle a network create --scope swarm --subnet 10.20.0.0/16 "${options[@]}" web >/dev/null
 	network_everywhere web a b
 	for host in a b; do container_attach "$host" c1 --network web; done
 	AT_B=$(container_address b c1 4)

@@ -148,7 +148,7 @@ static bool is_for_local_dockerd(const json_t *command)
 }
 
 /* @self: this host's name; NULL if another host adds it.  Return: whether all have succeeded. */
-static bool run_readers(const struct log_readers *readers, const json_t *service, const char *self)
+static bool run_readers(const struct log_readers *readers, const char *self)
 {
 	AUTO_FREE struct prefixed_program *programs =
 		xcalloc(json_object_size(readers->command_by_task) +
@@ -163,10 +163,8 @@ static bool run_readers(const struct log_readers *readers, const json_t *service
 			.docker_query = is_for_local_dockerd(command) ? query : nullptr
 		};
 	JSON_EACH_MEMBER(name, command, readers->command_by_host)
-		programs[n++] = (struct prefixed_program){
-			command, .host = name,
-			.must_confirm = service_hosts_can_confirm(service, name)
-		};
+		programs[n++] =
+			(struct prefixed_program){ command, .host = name, .must_confirm = true };
 	prefixed_output_run(programs, n);
 	while (n > 0 && !programs[n - 1].has_failed)
 		n--;
@@ -254,5 +252,5 @@ int command_service_logs(const struct host_conf *host_conf, struct command_line 
 		status = COMMAND_FAILED;
 	self = hosts.expected_node ? NULL : json_text(service_hosts_find_self(service), "name");
 
-	return run_readers(&readers, service, self) ? status : COMMAND_FAILED;
+	return run_readers(&readers, self) ? status : COMMAND_FAILED;
 }

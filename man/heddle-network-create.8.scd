@@ -252,8 +252,8 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 	Requires a kernel with CONFIG_BRIDGE_VLAN_FILTERING.
 
 *encrypted*, *secure* (overlay; boolean)
-	Encrypt container traffic between hosts with WireGuard. *-o encrypted* needs no value. The default is true if a node's address is public
-	and no node runs 3.0.0; the command then fails unless a WireGuard handshake succeeds with every live node.
+	Encrypt container traffic between hosts with WireGuard. *-o encrypted* needs no value. The default is true if a node's address is public;
+	the command then fails unless a WireGuard handshake succeeds with every live node.
 
 *com.docker.network.driver.overlay.vxlanid_list*, *vni* (overlay; 1 to 16777215, default a free one)
 	The VXLAN network identifier (VNI).

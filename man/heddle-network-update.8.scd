@@ -97,7 +97,7 @@ A network that Podman created is updated in Podman's own file. Docker cannot cha
 An update of a network with scope *swarm* or *global* reaches all nodes through *netd*(8). The command waits up to five seconds for them, and
 warns about those that lack the new settings, which *--json* lists as _pendingNodes_. The exit status is then 1, although the update is saved
 and keeps spreading. A node that is unreachable does not change the status: it applies the update when it returns.
-A node with a release before 3.0.0 always counts; its _reason_ is _old_.
+A node with a release before 3.1.0 always counts; its _reason_ is _old_.
 
 No subnet can be added, and with scope *swarm*, *--ip-range* and *--aux-address* are refused too. So is an option that a member
 does not support, unless you give *--force*.

@@ -5,8 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/services/replica-command.h"
-#include "cli/services/service-hosts.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
 #include "lib/base/json.h"
@@ -92,18 +90,7 @@ static bool is_called(const json_t *image, const char *wanted)
 	       (len == end_len || name[len - end_len - 1] == '/');
 }
 
-/* An older heddle does not pull OWNER/NAME again, so an image that its host ran @before proves nothing. */
-static bool is_updated(const json_t *before, const json_t *image, const char *wanted)
-{
-	JSON_EACH(former, json_object_get(before, "images"))
-		if (json_equal(former, image) && replica_image_has_only_owner(wanted) &&
-		    !service_hosts_can_confirm(before, json_text(image, "node")))
-			return false;
-
-	return is_called(image, wanted);
-}
-
-bool mixed_images_list_others(const json_t *before, const json_t *service, const char *wanted,
+bool mixed_images_list_others(const json_t *service, const char *wanted,
 			      char ret[MIXED_IMAGES_TEXT])
 {
 	const json_t *images = json_object_get(service, "images");
@@ -113,8 +100,7 @@ bool mixed_images_list_others(const json_t *before, const json_t *service, const
 		bool has_wanted_id = false;
 
 		JSON_EACH(other, images)
-			has_wanted_id |= has_same(image, other, "id") &&
-					 is_updated(before, other, wanted);
+			has_wanted_id |= has_same(image, other, "id") && is_called(other, wanted);
 		if (!has_wanted_id)
 			text_append(ret, MIXED_IMAGES_TEXT, ", ", "%s (%s) on %s",
 				    json_text(image, "name"), json_text(image, "id"),

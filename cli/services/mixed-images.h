@@ -22,11 +22,10 @@ bool mixed_images_describe(const json_t *service, enum cause *cause, char ret[MI
 
 /*
  * Whether a task of @service, as from service.inspect, runs another image than @wanted.  IDs may differ between
- * hosts, except on one whose heddle does not pull OWNER/NAME again.
- * @before: the service before the update
+ * hosts.
  * @ret: gets those images and their nodes
  */
-bool mixed_images_list_others(const json_t *before, const json_t *service, const char *wanted,
+bool mixed_images_list_others(const json_t *service, const char *wanted,
 			      char ret[MIXED_IMAGES_TEXT]);
 
 /* Print a line on stderr if the images of @service differ. */

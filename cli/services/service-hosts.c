@@ -166,29 +166,19 @@ static int check_words(const json_t *words, struct err *e)
 }
 
 /* Return: the text for the remote shell, for free(). */
-static char *format_remote_line(const json_t *words, const char *identity, bool confirms)
+static char *format_remote_line(const json_t *words, const char *identity)
 {
 	char *text = NULL;
 	size_t len;
 	FILE *out = xcheck_alloc(open_memstream(&text, &len));
 
-	fprintf(out, "%s heddle service %s --" NODE_OPTION "=%s%s", AS_ROOT,
-		json_string_value(json_array_get(words, 0)), identity,
-		confirms ? " --" CONFIRM_OPTION : "");
+	fprintf(out, "%s heddle service %s --" NODE_OPTION "=%s --" CONFIRM_OPTION, AS_ROOT,
+		json_string_value(json_array_get(words, 0)), identity);
 	for (size_t i = 1; i < json_array_size(words); i++)
 		fprintf(out, " %s", json_string_value(json_array_get(words, i)));
 	fclose(out);
 
 	return text;
-}
-
-bool service_hosts_can_confirm(const json_t *service, const char *name)
-{
-	JSON_EACH(host, json_object_get(service, "hosts"))
-		if (json_text_is(host, "name", name))
-			return json_flag(host, "confirms");
-
-	return false;
 }
 
 int service_hosts_build_command(const struct host_conf *host_conf, const json_t *host,
@@ -207,7 +197,7 @@ int service_hosts_build_command(const struct host_conf *host_conf, const json_t 
 		r = format_identity(host_conf, json_text(host, "id"), &identity, e);
 	if (r < 0)
 		return r;
-	line = format_remote_line(words, identity, json_flag(host, "confirms"));
+	line = format_remote_line(words, identity);
 	*ret = json_pack("[s, s, o, s, s, s, s]", "sh", "-c", json_string_nocheck(script), "sh",
 			 "--", name, line);
 
@@ -216,8 +206,7 @@ int service_hosts_build_command(const struct host_conf *host_conf, const json_t 
 
 bool service_hosts_run(const struct host_conf *host_conf, const json_t *host, const json_t *words)
 {
-	struct prefixed_program program = { .host = json_text(host, "name"),
-					    .must_confirm = json_flag(host, "confirms") };
+	struct prefixed_program program = { .host = json_text(host, "name"), .must_confirm = true };
 	AUTO_JSON json_t *command = NULL;
 	struct err e = { 0 };
 

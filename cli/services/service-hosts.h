@@ -51,9 +51,6 @@ char *service_hosts_join_names(const json_t *hosts);
 /* The same for the result of service_hosts_select().  Return: NULL if there is no such host. */
 char *service_hosts_list_names(const json_t *service, unsigned int filter);
 
-/* Whether the host @name of @service has FEATURE_CONFIRMS_COMMANDS. */
-bool service_hosts_can_confirm(const json_t *service, const char *name);
-
 /**
  * service_hosts_build_command() - build the command that runs `heddle service` on another host
  * @words:	the subcommand, its options, "--" and its arguments

@@ -12,7 +12,6 @@
 #include "lib/base/allow-list.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/kubernetes-node.h"
-#include "netd/cluster/member-features.h"
 #include "netd/networks/private.h"
 #include "overlay/members/member-profile.h"
 
@@ -84,9 +83,7 @@ int default_encryption_apply(const struct networks *nets, struct network_def *de
 			       "network %s: encrypted=false: this node encrypts all networks "
 			       "(encrypt = all in netd.conf)",
 			       def->net.name);
-	if (r <= 0 &&
-	    (!find_public_member(nets, def) ||
-	     cluster_require_feature(nets->cluster, FEATURE_HANDSHAKE_TEST, "", NULL) < 0))
+	if (r <= 0 && !find_public_member(nets, def))
 		return 0;
 	def->options.encrypted = true;
 	network_pairs_set(&def->net.options, "encrypted", "true");

@@ -25,11 +25,9 @@ static json_t *host_to_json(const struct service *s, const struct member *m,
 	if (n == 0 && !has_command)
 		return NULL;
 
-	return json_pack("{s:s, s:s, s:b, s:b, s:b, s:b, s:i}", "id", node_id_text(node, id),
-			 "name", m->profile->name, "self",
-			 cluster_is_local_node(s->svcs->cluster, node), "alive",
-			 m->state <= MEMBER_SUSPECT, "command", has_command, "confirms",
-			 (m->profile->features & FEATURE_CONFIRMS_COMMANDS) != 0, "tasks", n);
+	return json_pack("{s:s, s:s, s:b, s:b, s:b, s:i}", "id", node_id_text(node, id), "name",
+			 m->profile->name, "self", cluster_is_local_node(s->svcs->cluster, node),
+			 "alive", m->state <= MEMBER_SUSPECT, "command", has_command, "tasks", n);
 }
 
 json_t *task_summary_list_hosts(const struct service *s)

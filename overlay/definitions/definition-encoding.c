@@ -41,7 +41,7 @@ static const struct {
 	[DEFINITION_SERVICE] = { false, false, 0 },
 	[DEFINITION_SERVICE_CHANGE] = { true, false, 0 },
 	[DEFINITION_NETWORK_CHANGE] = { true, false, 0 },
-	/* Not final, because 3.0.0 would apply a removal. */
+	/* Not final, because the last release would apply a removal. */
 	[DEFINITION_READMISSION] = { true, false, DEFINITION_READMISSION_LEN },
 };
 

@@ -191,11 +191,11 @@ netd_without_option() {
 	heddle b attach --network later c1
 }
 
-# Prints the path of a netd that announces the release 2.8.0.
+# Prints the path of a netd that announces the release 3.0.0.
 too_old_netd() {
 	local version
 	version=$("$NETD" --version | cut -d' ' -f2)
-	sed "s/$version\x00/2.8.0${version:5}\x00/" "$NETD" >"$BATS_TEST_TMPDIR/netd"
+	sed "s/$version\x00/3.0.0${version:5}\x00/" "$NETD" >"$BATS_TEST_TMPDIR/netd"
 	chmod +x "$BATS_TEST_TMPDIR/netd"
 	echo "$BATS_TEST_TMPDIR/netd"
 }
@@ -203,7 +203,7 @@ too_old_netd() {
 too_old_nodes_are() { [[ $(netd_ask "$1" node.list | jq -r '[.nodes[] | select(.too_old).name] | join(",")') == "$2" ]]; }
 
 @test "beside a node that is too old, updates apply and name it, and nothing is created until its upgrade" {
-	local named='may not be in force on node b, which runs a release of heddle before 3.0.0'
+	local named='may not be in force on node b, which runs a release of heddle before 3.1.0'
 	cluster_start a b
 	heddle a network create --scope swarm web
 	heddle a network create --scope swarm spare
@@ -217,7 +217,7 @@ too_old_nodes_are() { [[ $(netd_ask "$1" node.list | jq -r '[.nodes[] | select(.
 	will_reach b c2 "$(container_address a c1 4)"
 
 	run heddle a doctor
-	[[ $status -eq 1 && $output == *'node b runs a release of heddle before 3.0.0'* ]] || fail "$output"
+	[[ $status -eq 1 && $output == *'node b runs a release of heddle before 3.1.0'* ]] || fail "$output"
 	fails_with 'needs a newer release of heddle on node b' heddle a network create --scope swarm --internal other
 	fails_with 'needs a newer release of heddle on node b' heddle a service create --network web other
 
@@ -237,7 +237,7 @@ too_old_nodes_are() { [[ $(netd_ask "$1" node.list | jq -r '[.nodes[] | select(.
 	repair_watch b
 	heddle a network update -o mtu=1400 web
 	heddle a service create --network web other
-	[[ $(heddle a doctor) != *'before 3.0.0'* ]]
+	[[ $(heddle a doctor) != *'before 3.1.0'* ]]
 }
 
 @test "a node that is too old counts while it is off, until it is forgotten or has left" {

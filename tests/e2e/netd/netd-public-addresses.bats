@@ -95,17 +95,3 @@ join_b() {
 	heddle a network create --driver overlay shop
 	is_encrypted shop
 }
-
-# bats test_tags=slow
-@test "beside 3.0.0 the overlay stays plain, with a warning" {
-	build_before 3.0.0
-	NETD=$BEFORE netd_start b
-	join_b
-	run heddle a network create --driver overlay shop
-	[[ $status -eq 0 && $output == *'network shop is not encrypted'*'-o encrypted'* ]]
-	not is_encrypted shop
-	network_everywhere shop b
-	heddle a network rm shop
-	heddle a network create --driver overlay -o encrypted shop
-	is_encrypted shop
-}

@@ -115,9 +115,6 @@ restarts an engine. If it cannot query the engine, it writes the settings and sa
 	run it again after an upgrade that changes the plugin.
 	Running tasks are not interrupted. *--undo* removes the plugin, provided that no task on this host uses a cluster network.
 
-*--ipv6*
-	With *--engine docker*, print that this option is no longer needed, and change nothing.
-
 *--drain*
 	With *--engine podman*, *docker* or *containerd*, drain a service's containers before they stop. See DRAINING ON STOP.
 

@@ -31,7 +31,6 @@ struct install_request {
 	bool json;
 	bool host_names; /* instead of an engine's settings */
 	bool swarm;	 /* for Docker: its plugin, instead of its settings */
-	bool ipv6;
 };
 
 /* Paths go into files of several syntaxes; accept only characters that need no quoting in any. */
@@ -278,8 +277,6 @@ static void parse_install_options(struct command_line *line, struct install_requ
 		  .text = &rq->options.driver_socket },
 		{ "swarm", 0, NULL, "For Docker: install the plugin for swarm services",
 		  .flag = &rq->swarm },
-		{ "ipv6", 0, NULL, "For Docker: no longer needed, and does nothing",
-		  .flag = &rq->ipv6 },
 		{ "drain", 0, NULL,
 		  "For Podman, Docker and containerd: drain service connections "
 		  "before a container stops",
@@ -307,12 +304,9 @@ static void check_install_options(const struct command_line *line, const struct 
 		command_exit_usage(line, "--engine and --host-names cannot be combined");
 	if (rq->options.applies_changes && rq->options.undo)
 		command_exit_usage(line, "--write and --undo cannot be combined");
-	if (rq->swarm && rq->ipv6)
-		command_exit_usage(line, "--swarm and --ipv6 cannot be combined");
 	is_docker = strcmp(engine, "docker") == 0;
-	if ((rq->swarm || rq->ipv6) && !is_docker)
-		command_exit_usage(line, "%s is for --engine docker",
-				   rq->swarm ? "--swarm" : "--ipv6");
+	if (rq->swarm && !is_docker)
+		command_exit_usage(line, "--swarm is for --engine docker");
 	if (rq->swarm &&
 	    (*rq->options.root_dir || strcmp(rq->options.driver_socket, PLUGIN_SOCKET) != 0))
 		command_exit_usage(line, "--swarm acts on the running Docker, and cannot be "
@@ -360,9 +354,6 @@ static int show_or_apply_settings(const struct host_conf *host_conf, struct inst
 	return print_install_plan(rq, &plan, e);
 }
 
-#define IPV6_NOTE                                                                                  \
-	"--ipv6 is no longer needed: docker_gwbridge carries no traffic of heddle's containers"
-
 int command_install(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	struct install_request rq = { .options = { .root_dir = "",
@@ -371,10 +362,6 @@ int command_install(const struct host_conf *host_conf, struct command_line *line
 
 	parse_install_options(line, &rq);
 	check_install_options(line, &rq);
-	if (rq.ipv6) {
-		puts(rq.json ? "{\"files\": [], \"notes\": [\"" IPV6_NOTE "\"]}" : IPV6_NOTE);
-		return 0;
-	}
 	r = find_install_paths(host_conf, &rq, e);
 	if (r != 0)
 		return r;

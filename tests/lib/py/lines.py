@@ -98,11 +98,8 @@ graph -o x
 install
 install --engine frob
 install --engine docker --write --undo
-install --engine docker --swarm --ipv6
 install --engine podman --swarm
-install --engine podman --ipv6
 install --engine docker --swarm --root /x
-install --engine docker --ipv6 --write
 install --engine lxc --drain
 install --engine docker --socket x
 install --engine docker --socket '/a b'

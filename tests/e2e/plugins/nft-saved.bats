@@ -77,8 +77,7 @@ everything() {
 	results[c4]=$out
 	publish c4 b '.runtimeConfig.portMappings[].hostPort += 10' eth1
 	in_ns host nft add element inet heddle relay6 '{ tcp . 7777 }' # as of a container without IPv6
-	in_ns host nft add element inet heddle lenient6 '{ tcp . 7777 }' # as of 3.0.0
-	for set in host{relay,outside,forced,lenient,own}6; do in_ns host nft add element inet heddle "$set" '{ 2001:db8::1 . tcp . 7792 }'; done
+	for set in host{relay,outside,forced,own}6; do in_ns host nft add element inet heddle "$set" '{ 2001:db8::1 . tcp . 7792 }'; done
 	for set in host{forced,own}4; do in_ns host nft add element inet heddle "$set" '{ 203.0.113.1 . tcp . 7792 }'; done
 	in_ns host nft 'add element inet heddle strays4 { 10.9.0.2 . 02:00:00:00:00:09 . "e0" }
 		add element inet heddle strays6 { fd00:9::2 . 02:00:00:00:00:09 . "e0" }' # as of Docker's driver

@@ -439,39 +439,10 @@ static int check_ports_of_family(struct doctor *d, const struct sample *s, uint8
 	return r;
 }
 
-/* The containers that 3.0.0 has started without their engine's firewall. */
-static void check_list_in_place_of_input_rules(struct doctor *d,
-					       const struct inventory_endpoint *ep)
-{
-	const struct network *net = store_network_by_name(&d->store, ep->network);
-	char text[128] = "";
-	size_t n = 0, len = 0;
-	AUTO_FREE struct port_mapping *ports = inventory_published_ports(ep, &n);
-
-	if (ep->state != INVENTORY_ALIVE || !net ||
-	    !conflist_get_firewall(net->conflist).ingress.is_enforced_allow_list)
-		return;
-	for (size_t i = 0; i < n && len < sizeof(text); i++) {
-		char port[16];
-
-		snprintf(port, sizeof(port), " %u/%s", ports[i].host_port,
-			 portmappings_proto_name(ports[i].proto));
-		if (ports[i].obeys_input_rules && !ports[i].list_only_restricts &&
-		    !strstr(text, port))
-			len += (size_t)snprintf(text + len, sizeof(text) - len, "%s",
-						len + 20 < sizeof(text) ? port : " ...");
-	}
-	if (len > 0)
-		doctor_report(d, CAUSE_LIST_REPLACES_INPUT_RULES, ep->network, ep->display_name,
-			      text + 1);
-}
-
 int check_published_port_paths(struct doctor *d, const struct sample *s, struct err *e)
 {
 	const int r = check_ports_of_family(d, s, AF_INET, e);
 
-	for (size_t i = 0; i < d->inventory.n_endpoints; i++)
-		check_list_in_place_of_input_rules(d, d->inventory.endpoints[i]);
 	if (r < 0 || doctor_has_error(d, NULL))
 		return r;
 

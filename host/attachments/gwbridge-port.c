@@ -13,7 +13,6 @@
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/kernel/link.h"
-#include "lib/network/conflist.h"
 
 static const struct link *find_link(const struct link_list *links, const char *name)
 {
@@ -58,12 +57,8 @@ bool attachment_has_unknown_spare(const struct cache_entry *entry, const struct 
 	if (find_link(links, DOCKER_GWBRIDGE) || !find_host_veth(entry, links))
 		return false;
 	record = docker_endpoint_load(entry->container_id);
-	if (!record)
-		return false;
-	/* A pruned docker_gwbridge has no interfaces, and returns with the right device name. */
-	if (docker_endpoint_expects_spare(record))
-		return !docker_gwbridge_is_reported_missing();
 
-	return docker_endpoint_uses_gwbridge(
-		record, conflist_get_firewall(entry->add_conflist).is_internal);
+	/* A pruned docker_gwbridge has no interfaces, and returns with the right device name. */
+	return record && docker_endpoint_expects_spare(record) &&
+	       !docker_gwbridge_is_reported_missing();
 }

@@ -47,7 +47,7 @@ struct port_mapping {
 	bool obeys_input_rules;
 	/* "inputRulesIPv6": the same for IPv6 alone; portmappings_parse() maps it to @obeys_input_rules */
 	bool ipv6_obeys_input_rules;
-	/* "listRestricts": with either, an ingress allow-list does not replace the input rules, as it did in 3.0.0 */
+	/* "listRestricts": with either, an ingress allow-list does not replace the input rules */
 	bool list_only_restricts;
 };
 

@@ -75,7 +75,7 @@ struct network {
 	bool has_preexisting_bridge; /* the bridge existed before and is never deleted */
 	/*
 	 * Only stored.  It tells a routed network whose ports a hand edit has opened from one of an old
-	 * release.  Without it, a migration would undo that edit, as would the installer of 3.0.0.
+	 * release.  Without it, a migration would undo that edit.
 	 */
 	bool routed_closes_unpublished;
 	bool allocates_from_top; /* allocate downwards, as Docker's IPAM allocates upwards */

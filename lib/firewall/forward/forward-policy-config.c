@@ -12,7 +12,6 @@
 #include "lib/base/plain-ifname.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
-#include "lib/cni/attach-record.h"
 #include "lib/cni/attachment.h"
 #include "lib/cni/chain-state.h"
 #include "lib/cni/cni.h"
@@ -31,21 +30,6 @@ bool forward_bridge_is_live_overlay(const char *bridge)
 		       0;
 }
 
-/* A container that 3.0.0 has started keeps its ports until its next ADD. */
-static bool should_leave_ports_unmarked(const struct forward_policy *policy,
-					const struct cni_request *rq)
-{
-	AUTO(attach_record_clear) struct attach_record record = { 0 };
-
-	if (rq->enclosing_plugin_conf || policy->unpublished_ports != UNPUBLISHED_BY_POLICY ||
-	    policy->backend == FORWARD_BACKEND_IPTABLES || policy->internal)
-		return false;
-
-	return rq->command == CNI_ADD || rq->command == CNI_DEL ||
-	       !attach_record_read(rq->owner.tag, &record) || record.is_restored ||
-	       record.may_leave_ports_unmarked;
-}
-
 void forward_policy_init(struct forward_policy *policy, const struct cni_request *rq)
 {
 	const struct cni_result *prev = rq->prev_result;
@@ -55,7 +39,9 @@ void forward_policy_init(struct forward_policy *policy, const struct cni_request
 	policy->covers_shared_bridge = cni_prunes(rq, "shared-bridge");
 	policy->is_lenient_check = !cni_check_is_strict(rq);
 	policy->is_add_only_repair = rq->command == CNI_REPAIR && !policy->extra_elements_are_drift;
-	policy->leaves_ports_unmarked = should_leave_ports_unmarked(policy, rq);
+	policy->leaves_ports_unmarked =
+		!rq->enclosing_plugin_conf && policy->unpublished_ports == UNPUBLISHED_BY_POLICY &&
+		policy->backend != FORWARD_BACKEND_IPTABLES && !policy->internal;
 	policy->network = rq->network;
 	policy->heddle_created_bridge = rq->command == CNI_ADD && rq->chain &&
 					!rq->chain->has_foreign_bridge;

@@ -108,7 +108,7 @@ struct allow_log_header {
 	} why_probes[ALLOW_LOG_PROBES];
 	/*
 	 * By enum allow_log_kind, without probes; ALLOW_LOG_HOLDER has those of ALLOW_LOSS_FLOOD.  One process
-	 * writes each.  3.0.0 leaves them alone.
+	 * writes each.
 	 */
 	struct allow_log_total {
 		int64_t refused, audited;

@@ -70,11 +70,12 @@ restore_after_flush() {
 }
 
 @test "the record names the release, and a repair keeps what the stored samples say about their ADD" {
-	local sample file about='{release, adminChain, relays6to4, unmarkedPorts, restored}'
+	local sample file about='{release, adminChain, relays6to4, restored}'
 	isolated_web
 	heddle_ok --version
 	[[ $out == *"$(jq -er .release "$(record_of a)")"* ]]
-	jq_true '.adminChain and .relays6to4' <"$(record_of a)"
+	# The last release needs these keys after a downgrade.
+	jq_true '.adminChain and .relays6to4 and .unmarkedPorts' <"$(record_of a)"
 	for sample in 3 4 5 restored-1; do
 		file=$TOP_DIR/tests/stored/attached-$sample.json
 		edit_record a --slurpfile sample "$file" '$sample[0] + {container, netns, inode, cookie, hostMac, ips}'

@@ -97,15 +97,12 @@ is_closed() { [[ $(count_open_paths "$1" briefly) == 0 ]]; }
 	[[ -z $(firewall_elements unmarked4)$(firewall_elements unmarked6) ]]
 }
 
-@test "a repair keeps the ports of a container that 3.0.0 has started open, and those of a later one closed" {
+@test "a repair after a flush keeps published ports closed, and why names the value that opens them" {
 	write_network web 1 '{}'
-	publish c1 web 8081
-	in_ns host sh -ec 'sed -i "s/,\"unmarkedPorts\":true//" /run/cni/heddle.attached/"$(stat -Lc %i /proc/self/ns/net)"-*'
 	publish c2 web 8082
 	in_ns host nft flush ruleset
 	both_iptables -P FORWARD DROP
 	heddle_ok repair
-	is_open 8081
 	is_closed 8082
 	run_heddle why outside 203.0.113.1:8082
 	[[ $out == *'"unpublished": "open"'* ]] || fail "why should name the value for a network without a policy"

@@ -19,7 +19,7 @@ LIST=internet:443,host:9090-9091
 
 # rename_gwbridge HOST: docker_gwbridge as an administrator creates it who omits the option for the device's name
 has_unused_spares() { [[ -n $(on_host "$1" ip link show master docker_gwbridge) && -z $(on_host "$1" ip link show up master docker_gwbridge) ]]; }
-# put_on_gwbridge HOST: the spares carry traffic, as those of some containers that 3.0.0 has started
+# put_on_gwbridge HOST: the spares are up, and can carry traffic
 put_on_gwbridge() { on_host "$1" sh -ec 'for port in $(ip -json link show master docker_gwbridge | jq -r ".[].ifname"); do ip link set "$port" up; done'; }
 # hide_gwbridge HOST: renames the device under the running containers
 hide_gwbridge() { on_host "$1" sh -ec 'ip link set docker_gwbridge down; ip link set docker_gwbridge name gw0 up'; }

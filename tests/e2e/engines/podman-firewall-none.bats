@@ -177,8 +177,6 @@ why() { capture on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$H
 	not connects b "$A" 8080
 	heddle a network update --allow-ingress "$B/32" web
 	connects b "$A" 8080
-	capture on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$HEDDLE" doctor
-	[[ $out == *'opens the ports 8080/tcp'*'ufw allow'* ]] || fail "doctor"
 	load_sample 3
 	not connects b "$A" 8080
 	allow 8080

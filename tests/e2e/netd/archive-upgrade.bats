@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # What every installer checks and converts before it replaces a file, shown with the static archive under a real systemd.
-# tests/system/upgrade/gates.bats has a real old release.
+# upgrade-gate.bats in ../command has the containers of 3.0.0, and tests/system/upgrade/gates.bats a real old release.
 #
 # covers: init/{prepare-upgrade,install-tree} release/install
 
@@ -57,12 +57,12 @@ start_containers() { on_machine a sh -ec 'heddle network create web; for name in
 	wait_for gc_and_upgrade
 }
 
-@test "an installation over 2.8.0 refuses while containers run, and asks for a reboot once they have stopped" {
+@test "an installation over 3.0.0 refuses while containers run, and asks for a reboot once they have stopped" {
 	start_containers
 	on_machine a sh -ec 'version=$(heddle --version | sed "s/^heddle //; s/+.*//")
-		LC_ALL=C sed -i "s/$version/2.8.0/g" /usr/local/bin/heddle'
-	fails_with $'Running: one two\nheddle: Stop them, install this release, and reboot. Or go through 3.0.0.' upgrade
-	[[ $(on_machine a heddle --version) == 'heddle 2.8.0'* ]]
+		LC_ALL=C sed -i "s/$version/3.0.0/g" /usr/local/bin/heddle'
+	fails_with $'Running: one two\nheddle: Stop them, install this release, and reboot. Or go through 3.1.0.' upgrade
+	[[ $(on_machine a heddle --version) == 'heddle 3.0.0'* ]]
 
 	on_machine a sh -ec 'heddle detach one; heddle detach two'
 	capture upgrade

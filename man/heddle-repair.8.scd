@@ -73,6 +73,8 @@ An edit concerns the whole bridge, so *repair* _TARGET_ applies it to the networ
 
 Old releases stored a routed network with all ports open, and the network's own subnets in _blockRoutedExcept_. *repair* without a target, and
 *--watch*, close both in the file, and keep its other keys, its owner and its mode. To keep a subnet open, name it in the option _block-routed-except_.
+For another directory, give *--cni-conf-dir*. For rootless Podman's conflists, their user runs *NETCONFPATH=~/.config/cni/net.d heddle repair*,
+which changes them and then fails in the steps that need root.
 
 *repair* does not change the MTU of a bridge, a parent or a port that heddle did not create, nor one that was set in a container by
 hand or by *tuning*.

@@ -272,6 +272,7 @@ _COMMAND_, with the image that its tag names now and the present contents of eac
 	It pulls _OWNER/NAME_ again if the engine shows that its copy is from a registry. Docker's containerd image store does so only from API version 1.53,
 	and Podman not for Docker Hub: write _docker.io/OWNER/NAME_ there.
 	Otherwise it keeps the image, which may be a local build, and says so. It also keeps a name such as _app:2_, unless the saved command has *--pull always* or *newer*.
+	With *--pull never* there, it always keeps the host's copy.
 
 *--this-host*
 	Replace only this host's tasks. Such updates can run on all hosts at once, if they change no setting. On a host without tasks, only the

@@ -65,6 +65,9 @@ whether to one of root's containers or by any other NAT rule. The proxy still se
 network, clients that arrive just as the container starts, and all clients while the service is stopped.
 Connections through heddle-ports can end ten seconds after that stop.
 
+The container sees another source port than its client's, which breaks UDP services that report it, such as STUN. Run those as root's containers.
+A container that routes through a VPN of its own replies through it, so route the clients' subnets through its gateway.
+
 Under an ingress allow-list, these clients are refused by TCP and UDP, *even if they are listed*:
 
 - clients in an address family that the container lacks, such as IPv6 clients of a network without *--ipv6*;
@@ -75,7 +78,8 @@ A hand-written _ingress_ ACL (*heddle-firewall*(8)) closes the port to all but t
 
 While the service is stopped, its process *users-keeper* keeps restricted ports closed. It exits with the last container that has a published port.
 Both restore their rules after a flush, and replace those of a saved ruleset. If the service is killed, its forwarding expires within 10 seconds, and
-restricted ports stay closed.
+restricted ports stay closed. A flush or a saved ruleset can open a restricted port for a moment. While the service is not running, loading a saved
+ruleset brings back the ports that users had then: that can open them for 10 seconds, or close them until the service starts.
 
 ## Names
 

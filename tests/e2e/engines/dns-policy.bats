@@ -131,7 +131,6 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 		routes_via listed 10.7.9.1
 		[[ $(ask_everywhere listed secret.example.com) != *NOERROR* ]]
 
-		# The step of NEWS.md
 		on_host a sed -i 's/{"to": "network"}/&, {"to": "dns"}/' /etc/cni/net.d/manual.conflist
 		docker a restart --time 0 listed
 		track listed

@@ -75,7 +75,6 @@ is_only_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $
 	run heddle a doctor
 	[[ $output == *'enable_ip_masquerade=true in default-network-opts'* && $output != *mtu=* ]] || fail "$output"
 
-	# The step of NEWS.md
 	docker a network create -d heddle --subnet 10.71.0.0/24 -o icc=true -o mtu=1400 open
 	serve db open --ip 10.71.0.9
 	run_tracked app open --stop-signal KILL

@@ -106,7 +106,7 @@ stays_inside() {
 	run_tracked app web
 	wait_for resolves app www.example.com 192.0.2.7
 
-	# The capability alone is no VPN.  For a VPN client, NEWS.md advises dev=.
+	# The capability alone is no VPN.
 	run_tracked vpn web --cap-add NET_ADMIN
 	wait_for resolves vpn www.example.com 192.0.2.7
 	at vpn ip tuntap add tun0 mode tun

@@ -110,7 +110,6 @@ first_subnet() { heddle a network inspect --format '{{(index .IPAM.Config 0).Sub
 	on_host a ip link del "br-$(docker a network inspect -f '{{.Id}}' theirs | cut -c -12)"
 	heddle a network create early
 	[[ $(heddle a network inspect -f '{{(index .IPAM.Config 0).Subnet}}' early) != "$(first_subnet theirs)" ]]
-	# The step of NEWS.md
 	heddle a network create --subnet 10.48.0.0/20 fixed
 }
 
@@ -280,7 +279,6 @@ resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.
 	says "note     podman-dns: --dns $OUTSIDE (dns: in Compose) of the Podman container app has no effect" doctor
 	heddle a network update --allow-egress internet office
 
-	# The step of NEWS.md
 	podman5 a rm --force --time 0 app
 	heddle a network update --dns-servers $OUTSIDE office
 	podman_container app office
@@ -310,7 +308,6 @@ resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.
 	[[ $(connect_briefly on-strict 10.89.2.9 80) == nothing && $(connect_briefly on-strict 10.88.0.9 80) == nothing ]]
 	wait_for says isolat why on-web 10.89.1.9:80
 
-	# The step of NEWS.md
 	podman5 a network connect data on-web
 	wait_for connects on-web 10.89.1.9 80
 

@@ -40,7 +40,7 @@ stack_up() {
 	heddle a network create --subnet 10.7.1.0/24 shared >/dev/null
 	attach_mon
 	write_stack
-	# The step of NEWS.md for a network without options.
+	# A network without options needs a label too.
 	sed -i '/internal: true/a\    labels: {heddle.opt.dns: "true"}' "$BATS_TEST_TMPDIR/shop.yaml"
 	compose a shop up --detach
 }

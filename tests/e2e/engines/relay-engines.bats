@@ -78,7 +78,6 @@ check_modes() {
 	is_relayed 8081
 	is_refused b $HOST6 8083
 	is_refused b $HOST6 8084
-	# The step of NEWS.md
 	heddle a network update -o relay=auto net1
 	is_refused b $HOST6 8081
 	[[ $(heddle a why :8082) == 'It connects'*"IPv6 clients do not connect to $HOST6"*'heddle-ports does not relay'* ]]

@@ -86,7 +86,6 @@ echo_flows() {
 	fails_with 'inet site' heddle a why 192.168.77.9 192.168.77.1:8080
 	run heddle a doctor
 	[[ $output == *'chain output of table inet site'*'heddle-ports cannot relay'* ]] || { echo "$output"; return 1; }
-	# The step of NEWS.md
 	on_host a nft add rule inet site output 'meta mark & 0x2000000 == 0x2000000 accept'
 	is_seen 192.168.77.9
 }

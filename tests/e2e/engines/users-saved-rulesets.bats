@@ -159,28 +159,32 @@ install_release() {
 	install_release "$OLD_BUILD"
 	start_two
 	is_served
-	has_table inet heddle_users
 	save
 
 	install_release "$PLUGINS/.."
 	is_served
-	run ! has_table inet heddle_users
-	run ! has_table netdev heddle_proxies
-	has_table bridge heddle_proxies
-	# The file of that release loads, and one that is saved again, the step of NEWS.md, also loads at boot.
+	# The file of that release loads, and one that is saved again also loads at boot.
 	reload
-	wait_for not has_table netdev heddle_proxies
 	is_served
 	on_host a sh -c '{ echo flush ruleset; nft list ruleset; } >/etc/nftables.conf'
 	on_host a unshare --net nft -f /etc/nftables.conf
 
 	install_release "$OLD_BUILD"
 	is_served
-	has_table netdev heddle_proxies
-	run ! forwards 8080
-	# The step of docs/upgrade.md
-	on_host a nft delete table bridge heddle_proxies
-	on_host a nft delete table inet heddle_relay
-	is_served
 	install_release "$PLUGINS/.."
+}
+
+# bats test_tags=slow
+@test "a ruleset with the tables heddle_users, which 3.0.0 has saved, loads" {
+	need_release 3.0.0
+	install_release "$OLD_BUILD"
+	start_two
+	has_table inet heddle_users
+	save
+
+	install_release "$PLUGINS/.."
+	reload
+	wait_for not has_table netdev heddle_proxies
+	wait_for lan_sees '192.168.77.9 to 10.93.0.*' 192.168.77.9 8080
+	lists_hold
 }

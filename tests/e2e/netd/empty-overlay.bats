@@ -80,7 +80,7 @@ has_no_rules_for() { [[ $(on_host a nft list ruleset) != *"$1"* ]]; }
 	wait_for misses_db in_container a plain
 	reaches_db in_container a open
 
-	# A container that joins the overlay gets in, as NEWS.md advises.
+	# A container that joins the overlay gets in.
 	heddle a attach --network web plain
 	will_reach a plain "${DB[0]}"
 	heddle a detach --network web plain

@@ -101,7 +101,6 @@ owners_are() { netd_ask "$1" service.list | jq_true "[.services[] | select(.owns
 	for host in a b; do deploy $host --network web -p 8080:80 --health-tcp 80 --replicas 0; done
 	joined
 	for host in a b; do wait_for owners_are $host 2; done
-	# The step of NEWS.md
 	[[ $(heddle a service ls --format '{{.Name}}' | sort | uniq -d) == shop ]]
 	heddle a service create --update --network web -p 8081:80 shop
 	wait_for not has_port b 8080

@@ -105,10 +105,10 @@ work_without_each() {
 	build_before 3.0.0
 	host_start a b
 	NETD=$BEFORE cluster_found a
-	cluster_join b a
 	heddle a network create --driver overlay old
 	netd_stop a
 	netd_start a
+	cluster_join b a
 	heddle a network create --driver overlay new
 	wait_for holds_share b b new
 	not holds_share b b old

@@ -125,7 +125,6 @@ restart_netd_with() {
 	capture heddle a why --json 192.168.11.2 "${DB[0]}:80"
 	assert_json '.causeId == "GUEST_OF_OVERLAY"'
 
-	# The step of NEWS.md
 	on_host a nft add rule inet heddle admin iifname tun0 ip daddr 10.20.0.0/24 tcp dport 80 accept
 	connects peer "${DB[0]}" 80
 }

@@ -506,7 +506,6 @@ publish_phone() {
 	doctor_names_phone
 	[[ $(heddle b why phone "$(host_ip outside):9/udp") == *'datagrams that phone sent'*mode=host* ]]
 
-	# The step of NEWS.md.
 	heddle a service update --publish-rm 5060/udp --publish-add published=5060,target=5060,protocol=udp,mode=host sip
 	wait_for has_left invitation
 	not doctor_names_phone

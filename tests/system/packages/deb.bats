@@ -6,7 +6,7 @@
 #	make test-deb			build them first, and use Debian 13
 #	make test-deb SUITE=bookworm	Debian 12
 #	BEFORE=DIRECTORY make test-deb	upgrade from the packages there
-#	STARTED_BY=DIRECTORY		with BEFORE: the packages of a release before 3.0.0 start the first container
+#	STARTED_BY=DIRECTORY		with BEFORE: the packages of a release before 3.1.0 start the first container
 #
 # Without BEFORE the upgrade is from the same packages with a lower version.
 
@@ -130,6 +130,8 @@ in_cluster() {
 
 @test "install, upgrade and downgrade under running containers, remove, purge" {
 	local before netd names dockerd release
+	# That container is the new release's, and runs through the downgrade.
+	remove_four() { on_machine a sh -ec 'ip netns pids four | xargs kill; heddle detach four; ip netns delete four'; }
 	on_machine a podman info >/dev/null # it makes files
 	on_machine a mkdir -p /etc/docker # as Docker's package
 	on_machine a mkdir -p /etc/cni/net.d /etc/containers/networks /var/lib/cni/{networks,results} # the engines', which a purge leaves
@@ -142,7 +144,7 @@ in_cluster() {
 	on_machine a sh -ec 'ip netns add one && heddle attach --network web -p 8080:80 one'
 	in_netns one busybox httpd -p 80 -h /
 	if [[ -n ${STARTED_BY:-} ]]; then
-		fails_with 'go through 3.0.0' install_all new
+		fails_with 'go through 3.1.0' install_all new
 		has_packages first
 		install_all old
 	fi
@@ -163,10 +165,19 @@ in_cluster() {
 	for release in new old new; do
 		install_all $release
 		has_packages $release
+		if [[ $release == new ]]; then
+			on_machine a sh -ec 'ip netns add four; heddle attach --network web -p 8084:80 four; ip netns exec four busybox httpd -p 80 -h /' 3>&-
+			serves 127.0.0.1:8084
+		else
+			serves 127.0.0.1:8084 '[::1]:8084'
+			on_machine a heddle check four
+			remove_four
+		fi
 		wait_for runs_new heddle-names /usr/lib/heddle/cni/heddle-names
 		wait_for runs_new heddle-ports /usr/lib/heddle/cni/heddle-ports
 		finds
 	done
+	remove_four
 	on_machine a test -e /usr/lib/udev/rules.d/90-heddle.rules
 	runs_new heddle-netd /usr/sbin/netd
 	[[ $(property heddle-netd MainPID) != "$netd" && $(property heddle-names MainPID) != "$names" ]]

@@ -9,7 +9,7 @@
 #	agent	a Docker container on the network listed, whose ingress and egress lists have only the client
 #	tv	a container of the internal network lan, on the bridge lan0, which also has the machine pc
 
-# shellcheck disable=SC2016,SC2034,SC2154 # backticks for sed; installation.bash prints $stage; the library sets variables
+# shellcheck disable=SC2034,SC2154 # installation.bash prints $stage; the library sets variables
 
 load installation
 load nodes
@@ -39,11 +39,7 @@ install_and_restart() {
 	netd_start n1
 	start_driver
 	daemon_start n1 repair heddle repair --watch
-	heddle n1 repair --automatic || :
-}
-
-type_downgrade_commands() {
-	sed -n '/^## Downgrade heddle/,/^## /{/^```sh/,/^```$/{/^```/!p}}' "$TOP_DIR/docs/upgrade.md" | on_host n1 sh -e
+	heddle n1 repair --automatic
 }
 
 add_lan() {
@@ -159,7 +155,6 @@ use_old_release() {
 
 	install_and_restart "$OLD_INSTALL"
 	stage='at the old release'
-	type_downgrade_commands
 	check_node
 	use_old_release
 	guest_is_kept_out
@@ -177,7 +172,6 @@ flushes_after_downgrade() {
 	container_attach n1 local --network main
 	start_driver
 	install_and_restart "$OLD_INSTALL"
-	type_downgrade_commands
 	for stage in 'after the first flush' 'after the second flush'; do
 		wait_for heddle n1 doctor
 		on_host n1 nft flush ruleset
@@ -191,16 +185,27 @@ flushes_after_downgrade() {
 @test "the last release reopens a bridge and a plain overlay after a flush" { flushes_after_downgrade; }
 @test "the last release reopens an overlay in a tunnel after a flush" { flushes_after_downgrade --tunnel; }
 
-@test "the last release repairs a Docker container with a port at [::1] once it has restarted" {
-	create_cluster "$NEW_INSTALL"
-	add_docker
-	run_on n1 loopback main -p '[::1]:8086:80' -p 8087:80
-	install_and_restart "$OLD_INSTALL"
-	type_downgrade_commands
-	fails_with '::1 cannot be published' heddle n1 repair
+@test "the last release repairs and removes a container's ports in a table that it has not created" {
+	host_with_release n1 "$NEW_INSTALL" 1
+	heddle n1 network create --ipv6 main
+	for name in one two; do container_new n1 $name; done
+	heddle n1 attach --network main -p 8086:80 -p '[::1]:8087:80' one
+	heddle n1 attach --network main -p 8088:80 two
+	echo hello >"$BATS_TEST_TMPDIR/index.html"
+	daemon_start n1 httpd ip netns exec one busybox httpd -f -p 80 -h "$BATS_TEST_TMPDIR"
 
-	docker n1 restart loopback
+	install_release n1 "$OLD_INSTALL"
+	stage='at the old release'
+	heddle n1 check one
 	heddle n1 repair
-	wait_for on_host n1 curl -sf -m 2 -o /dev/null 'http://[::1]:8086/'
-	wait_for n2_gets 10.99.0.1:8087
+	heddle n1 gc
+	heddle n1 network update -o relay=force main
+	wait_for client_gets 10.99.0.1:8086
+	wait_for on_host n1 curl -sf -m 2 -o /dev/null 'http://[::1]:8087/'
+	heddle n1 doctor
+	heddle n1 detach one
+	# Without a cached result, the elements are found by their owner.
+	on_host n1 sh -ec 'rm /var/lib/cni/results/main-two-*; ip netns delete two'
+	has_no_ports() { heddle n1 gc && not prints '*808[678]*' on_host n1 nft list ruleset; }
+	wait_for has_no_ports
 }

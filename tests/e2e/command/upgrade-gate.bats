@@ -77,6 +77,8 @@ edit_result() {
 	gate
 	for n in 1 2 3; do load_sample c$n $n; done
 	names 'c1 c2'
+	edit_result web-c1 '.heddle.name = "shop"'
+	names 'c2 shop'
 }
 
 @test "an endpoint on docker_gwbridge is refused only if the device has another name" {

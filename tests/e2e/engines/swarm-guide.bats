@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# The guide "Move a Swarm stack", typed on three hosts.  Its images are made of busybox: the proxy asks the application, which asks the
+# The guide "Move a Swarm stack", typed on three hosts with Debian 13's Docker.
+# Its images are made of busybox: the proxy asks the application, which asks the
 # database, which serves a file of its volume.  A script stands in for systemctl.
 #
 # covers: docs/start/swarm.md
@@ -46,9 +47,10 @@ database() {
 	docker "$1" run --rm --network none -v shop_data:/data bb sh -c "echo $2 >/data/rows"
 }
 
-# type_steps FIRST NEXT: from the heading that begins with FIRST to the one that begins with NEXT.  No registry has the application.
+# type_steps FIRST [NEXT]: from the heading that begins with FIRST to the one that begins with NEXT, or else to the end.  No registry has
+# the application.
 type_steps() {
-	sed -n "/^#* $1/,/^#* $2/ { s/registry.example.com/localhost/g; s/10\.0\.0\./10.99.0./g; p }" "$TOP_DIR/docs/start/swarm.md" \
+	sed -n "/^#* $1/,/^#* ${2:-$}/ { s/registry.example.com/localhost/g; s/10\.0\.0\./10.99.0./g; p }" "$TOP_DIR/docs/start/swarm.md" \
 		>"$BATS_TEST_TMPDIR/swarm.md"
 	TYPIST_DIR=$BATS_TEST_TMPDIR /usr/bin/python3 "$TOP_DIR/tests/system/docs/typist.py" "$BATS_TEST_TMPDIR/swarm.md" \
 		"first=${HOST_PIDS[first]}" "second=${HOST_PIDS[second]}" "third=${HOST_PIDS[third]}" 3>&- 4>&-
@@ -72,7 +74,7 @@ scraped_has() { on_host second curl -s --noproxy '*' "http://$(host_ip first):97
 	database third rows
 	ssh_knows first second admin
 
-	type_steps 1. 2.
+	type_steps Move 2.
 	for host in first second third; do wait_for docker_has "$host" front; wait_for docker_has "$host" back; done
 	type_steps 2. 3.
 	wait_for site_says third $'app 1\nrows'
@@ -92,6 +94,6 @@ scraped_has() { on_host second curl -s --noproxy '*' "http://$(host_ip first):97
 	netd_start third
 	server third
 	database third restored
-	type_steps Restore Swarm
+	type_steps Restore
 	wait_for site_says third $'app 2\nrestored'
 }

@@ -140,7 +140,7 @@ hosts_docker() {
 	hosts_images docker
 }
 
-# hosts_containerd HOST: with the image busybox, and a /usr/local/bin/ctr that needs no overlayfs, CPU controller or PATH in the image
+# hosts_containerd HOST: with the image busybox, and a /usr/local/bin/ctr that needs no registry, overlayfs, CPU controller or PATH in the image
 hosts_containerd() {
 	busybox_root "$BATS_TEST_TMPDIR/files"
 	"$TOP_DIR/kubernetes/oci" busybox:latest "$BATS_TEST_TMPDIR/files" /bin/sh "$BATS_TEST_TMPDIR/image.tar"
@@ -148,6 +148,7 @@ hosts_containerd() {
 	on_machine "$1" ctr image import --no-unpack - <"$BATS_TEST_TMPDIR/image.tar"
 	on_machine "$1" sh -c 'cat >/usr/local/bin/ctr && chmod +x /usr/local/bin/ctr' <<-'END'
 		#!/bin/sh
+		[ "$1 $2" != "image pull" ] || { /usr/bin/ctr image ls --quiet | grep -x "$3"; exit; }
 		[ "$1" != run ] || { shift; set -- run --snapshotter native --cpu-shares 0 --env PATH=/bin "$@"; }
 		exec /usr/bin/ctr "$@"
 	END

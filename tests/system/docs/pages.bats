@@ -6,6 +6,7 @@
 #	make test-docs			on Debian 12 and 13
 #	make test-docs SUITE=trixie	on Debian 13
 #
+# start.bats has the starting guides; here two of them only prepare the hosts for another page.
 # typist.py tells how a page marks the result of a block, and a block that cannot be typed.
 
 # shellcheck disable=SC2030,SC2031,SC2034 # bats runs each test in a subshell; hosts.bash reads HOSTS
@@ -68,27 +69,16 @@ teardown() { hosts_down; }
 	TYPIST_HAS=engines hosts_type docs/networks.md
 }
 
-@test "start/plugins.md" {
-	hosts_up a
-	hosts_services
-	hosts_containerd a
-	TYPIST_PATH=/usr/local/bin:/usr/sbin:/usr/bin hosts_type docs/start/plugins.md
-	on_machine a dpkg --verify containerd | not grep config.toml
-	assert_journal a
-}
-
 @test "names.md" {
 	hosts_up a
 	hosts_podman
 	hosts_type docs/names.md
 }
 
-@test "start/podman.md and podman.md" {
+@test "podman.md" {
 	hosts_up a
 	hosts_services
 	hosts_images podman
-	[[ $SUITE == bookworm ]] || hosts_type docs/start/podman.md
-	assert_journal a
 	hosts_cluster
 	hosts_type docs/podman.md
 }

@@ -142,7 +142,7 @@ def commands(block):
             if command:
                 yield host, command, "\n".join(printed) or None
             (host, command), printed = prompt.groups(), []
-        elif command.endswith("\\"):
+        elif command.endswith("\\") or "<<" in command and not is_whole(command):
             command += "\n" + line
         elif line:
             printed.append(line)
@@ -225,4 +225,5 @@ def main():
         sys.exit("no block was typed")
 
 
-main()
+if __name__ == "__main__":
+    main()

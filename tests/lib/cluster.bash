@@ -169,8 +169,8 @@ host_reboot() {
 # gateway_answers HOST…: a default gateway exists, and these hosts use it
 gateway_answers() {
 	local host
-	on_underlay ip address replace 10.99.0.254/24 dev u0
-	for host; do on_host "$host" ip route replace default via 10.99.0.254; done
+	on_underlay ip address replace "$HOSTS_PREFIX.254/24" dev u0
+	for host; do on_host "$host" ip route replace default via "$HOSTS_PREFIX.254"; done
 }
 
 no_port() { ! on_underlay ip link show dev "$1-eth0" >/dev/null 2>&1; }

@@ -14,6 +14,9 @@
 . "${BASH_SOURCE[0]%/*}/base.bash"
 HEDDLE=${HEDDLE:-${PLUGINS%/*}/heddle}
 HOLD_SECONDS=1800
+# With HEDDLE_PUBLIC=1, host_start gives public addresses, between which a new overlay is encrypted.
+HOSTS_PREFIX=10.99.0
+[[ -z ${HEDDLE_PUBLIC:-} ]] || HOSTS_PREFIX=198.51.100
 
 # By host: its holder, its netd, and nsenter's arguments between --mount --net and the command if they are more than `--`.
 # DAEMON_PIDS is by HOST/NAME.
@@ -277,8 +280,8 @@ host_start() {
 	local name n
 	for name; do
 		n=$((++HOSTS_MADE))
-		host_make "$name" "10.99.0.$n" "fd00:99::$n"
-		host_plug "$name" eth0 "address add 10.99.0.$n/24 dev eth0" "address add fd00:99::$n/64 dev eth0 nodad"
+		host_make "$name" "$HOSTS_PREFIX.$n" "fd00:99::$n"
+		host_plug "$name" eth0 "address add $HOSTS_PREFIX.$n/24 dev eth0" "address add fd00:99::$n/64 dev eth0 nodad"
 	done
 }
 

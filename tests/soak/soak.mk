@@ -59,7 +59,7 @@ soak-cluster-pairs: deps-test
 run_rows = awk '!/^\#/ && $$1 ~ /$(or $(value ROWS),.)/ { print $$1 }' tests/scenarios/underlays/$(1) | \
 	HEDDLE_SLOW=1 HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins xargs -P $(or $(JOBS),$(3)) -I % sh -c \
 		'said=$$(ROW=% tests/run -l $(BUILD)/logs/underlay-% tests/scenarios/underlays/$(2) 2>&1) || { echo "%: $$said"; exit 1; }; \
-		grep -hE "has a (known fault|stated limit):" $(BUILD)/logs/underlay-%/*.tap || echo "ok %"'
+		echo "$$said" | grep ^waiting:; grep -hE "has a (known fault|stated limit):" $(BUILD)/logs/underlay-%/*.tap || echo "ok %"'
 soak-underlays: deps-test
 	$(AGAIN) plugins heddle netd
 	$(call run_rows,table.txt,row.bats,4)

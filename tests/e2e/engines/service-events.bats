@@ -27,7 +27,7 @@ events() { "$TOP_DIR/tests/scenarios/service-events/run" "$@"; }
 
 # bats test_tags=slow
 @test "with public addresses these events fail no more, and a task sends from its published port" {
-	events --public attach call-out node-drain node-undrain netd-of-task netd-of-clients replace move power-cycle power-cut
+	HEDDLE_PUBLIC=1 events attach call-out node-drain node-undrain netd-of-task netd-of-clients replace move power-cycle power-cut
 }
 
 @test "Docker with install --drain: a forced removal refuses no connection" {

@@ -243,10 +243,10 @@ answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | j
 			[[ $($from "$PY_DIR/tell.py" datagram 1350 "$address" 8080) == *" sent" ]] || fail "$from, to $address"
 		done
 	done
-	# The route follows the network.
+	# The route follows the network.  Only an encrypted one still needs a route beside the default.
 	update_unwatched a --opt-rm mtu web
-	has_only_default_route() { [[ $(on_host a ip route show table 1045104 | wc -l) == 1 ]]; }
-	wait_for has_only_default_route
+	route_mtus_are() { [[ $(on_host a ip route show table 1045104 | awk '{ print $NF }' | xargs) == "$1" ]]; }
+	wait_for route_mtus_are "1450${HEDDLE_PUBLIC:+ 1370}"
 }
 
 @test "with br_netfilter and egress_rate, a task's fragments return through another host's published port" {

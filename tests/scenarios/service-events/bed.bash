@@ -14,7 +14,7 @@
 #	podman-run		a plain `podman run`, without a restart policy
 #	quadlet			a Quadlet unit
 #
-# With $DRAIN, the hosts have run `heddle install --drain`.  Their addresses begin with $LAN; public ones make heddle encrypt the network.
+# With $DRAIN, the hosts have run `heddle install --drain`.
 
 # shellcheck source=tests/lib/cluster.bash
 . "${BASH_SOURCE[0]%/*}/../../lib/cluster.bash"
@@ -83,18 +83,12 @@ make_disk() {
 	esac
 }
 
-# plug_in HOST NUMBER: a new host with that address of the LAN
-plug_in() {
-	HOSTS_MADE=$(($2 - 1))
-	host_start "$1"
-	on_host "$1" sh -ec "ip -4 address flush dev eth0; ip address add $LAN.$2/24 dev eth0"
-}
-
 # power_on HOST: does not wait for the boot
 power_on() {
-	plug_in "$1" "${HOST_NUMBERS[$1]}"
+	HOSTS_MADE=$((HOST_NUMBERS[$1] - 1))
+	host_start "$1"
 	on_host "$1" ip link set eth0 address "02:00:00:00:00:0${HOST_NUMBERS[$1]}"
-	on_host "$1" ip route add default via "$LAN.254"
+	on_host "$1" ip route add default via "$HOSTS_PREFIX.254"
 	machine_power_on "$1" "$DISKS/$1"
 }
 
@@ -161,7 +155,8 @@ bed_start() {
 	install_into "$DISKS/image"
 	mkdir -p "$DISKS/image/etc"
 	cp "$TASK_PROGRAM" "$DISKS/image/usr/bin/task"
-	plug_in outside 254
+	HOSTS_MADE=253
+	host_start outside
 	for host in a b c; do
 		make_disk "$host"
 		power_on "$host"
@@ -169,7 +164,7 @@ bed_start() {
 	on_all_hosts configure_host
 
 	on_machine a heddle cluster init
-	for host in b c; do on_machine a heddle token create | on_machine "$host" heddle cluster join - "$LAN.1"; done
+	for host in b c; do on_machine a heddle token create | on_machine "$host" heddle cluster join - "$HOSTS_PREFIX.1"; done
 	settle a b c
 	on_machine a heddle network create --driver overlay --subnet 10.80.0.0/24 --ip-range 10.80.0.0/25 web
 	on_machine a heddle service create --network web --publish 8080:80 --publish 8080:80/udp hello

@@ -68,7 +68,7 @@ cause_netd-of-task() { restart_netd c; }
 cause_netd-of-clients() { restart_netd a; }
 
 # peer_answers PORT: a datagram that c's task sends from that port.
-peer_answers() { [[ $(on_machine c ip netns exec task socat -t 1 - "UDP:$LAN.254:5060,sourceport=$1" <<<hello) == hello ]]; }
+peer_answers() { [[ $(on_machine c ip netns exec task socat -t 1 - "UDP:$HOSTS_PREFIX.254:5060,sourceport=$1" <<<hello) == hello ]]; }
 assert_peer_answers() { wait_for 5 peer_answers "$1" || fail "the peer does not answer a datagram from port $1"; }
 
 # As SIP and WireGuard do.  The task's server leaves the second port free.
@@ -81,7 +81,7 @@ prepare_call-out() {
 has_second_port() { on_machine "$1" nft list set inet heddle_services served4 | grep -qw 5060; }
 cause_call-out() {
 	wait_for peer_answers 5061
-	if [[ -n $PUBLIC ]]; then
+	if [[ -n ${HEDDLE_PUBLIC:-} ]]; then
 		known_fault 'on hosts with public addresses, a task cannot send from its published UDP port' \
 			'the peer does not answer a datagram from port 5060' assert_peer_answers 5060
 	else

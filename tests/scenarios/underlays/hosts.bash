@@ -6,9 +6,6 @@
 # The underlay's namespace is every switch and router.  VPNs and DHCP are modelled by their addresses, routes and rules.
 # Each function sets OWN, the address that each host's user means the node to have.
 
-# The first three bytes of the addresses of on_lan.
-LAN=10.99.0
-
 # ---- parts ----------------------------------------------------------------------
 
 # machines HOST…: hosts without an interface, with the loose reverse path filter of most distributions
@@ -46,9 +43,9 @@ on_internet() {
 }
 
 on_lan() {
-	OWN[$1]=$LAN.${NUMBER[$1]}
+	OWN[$1]=$HOSTS_PREFIX.${NUMBER[$1]}
 	cable "$1" eth0 lan "${OWN[$1]}/24"
-	gateway "$1" lan "$LAN.254/24"
+	gateway "$1" lan "$HOSTS_PREFIX.254/24"
 }
 
 # tailscale_up HOST: a /32, and a route to the other host in table 52

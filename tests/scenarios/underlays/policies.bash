@@ -129,7 +129,7 @@ policy_bans() {
 	on_host "$1" nft -f - <<-END
 		table inet bans; delete table inet bans
 		table inet bans {
-			set v4 { type ipv4_addr; flags timeout; elements = { $LAN.66 timeout 1h }; }
+			set v4 { type ipv4_addr; flags timeout; elements = { $HOSTS_PREFIX.66 timeout 1h }; }
 			set v6 { type ipv6_addr; flags timeout; elements = { 2001:db8::66 timeout 1h }; }
 			chain input { type filter hook input priority -10; $drops; }
 			chain forward { type filter hook forward priority -10; $drops; }
@@ -157,7 +157,7 @@ policy_exit_node() {
 	cable "$1" vpn0 "vpn-$1" "100.64.$n.2/24"
 	on_underlay sh -ec "ip address add 100.64.$n.1/24 dev vpn-$1; ip address add fd7a:$n::1/64 dev vpn-$1 nodad"
 	does "$1" "ip address add fd7a:$n::2/64 dev vpn0 nodad
-		ip route add default via 100.64.$n.1 table 52; ip route add throw $LAN.0/24 table 52
+		ip route add default via 100.64.$n.1 table 52; ip route add throw $HOSTS_PREFIX.0/24 table 52
 		ip route add default via fd7a:$n::1 table 52; ip route add throw 2001:db8::/64 table 52"
 	for family in -4 -6; do
 		does "$1" "ip $family rule add priority 5210 fwmark 0x80000/0xff0000 lookup main; ip $family rule add priority 5270 lookup 52"

@@ -42,7 +42,7 @@ on_both() { "$1" a; "$1" b; }
 
 profile_hosts() {
 	local host bridged=0
-	! has_option public || LAN=198.51.100
+	! has_option public || HOSTS_PREFIX=198.51.100
 	mkdir "$BATS_TEST_TMPDIR/places"
 	place world "/proc/$UNDERLAY_PID/ns/net"
 	on_underlay sysctl -qew net.bridge.bridge-nf-call-ip{,6}tables=0

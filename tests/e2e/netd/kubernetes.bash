@@ -49,7 +49,7 @@ agent_start() {
 	for name; do
 		on_host "$name" mkdir -p /run/bin /run/heddle
 		(agent "$name" install --netd-conf="${NETD_CONF:-}")
-		on_host "$name" ln -sf /run/heddle/netd.conf /run/netd.conf
+		on_host "$name" ln -sf heddle/netd.conf /run/netd.conf
 	done
 	netd_start "$@"
 	for name; do agent_run "$name"; done

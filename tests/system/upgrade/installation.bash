@@ -51,7 +51,7 @@ host_with_release() {
 		rm -f /etc/resolv.conf
 		echo "nameserver 10.99.0.254" >/etc/resolv.conf
 		echo "name = n$1" >/etc/heddle/netd.conf
-		ln -s /etc/heddle/netd.conf /run/netd.conf' sh "$3"
+		ln -s ../etc/heddle/netd.conf /run/netd.conf' sh "$3"
 	install_release "$1" "$2"
 }
 

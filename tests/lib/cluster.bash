@@ -31,8 +31,8 @@ log_has() { netd_log "$1" | grep -qF -- "$2"; }
 netd_configure() {
 	local name=$1
 	shift
-	printf '%s\n' "name = $name" "log-level = debug" ${HEDDLE_FASTPATH:+"fastpath = $HEDDLE_FASTPATH"} "$@" \
-		>"/proc/${HOST_PIDS[$name]}/root/run/netd.conf"
+	printf '%s\n' "name = $name" "log-level = debug" ${HEDDLE_FASTPATH:+"fastpath = $HEDDLE_FASTPATH"} "$@" |
+		on_host "$name" tee /run/netd.conf >/dev/null
 }
 
 netd_run() {

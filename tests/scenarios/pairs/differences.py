@@ -2,9 +2,13 @@
 """differences - read differences.tsv, which names the results that are meant to differ from the last release"""
 import fnmatch
 import pathlib
+import sys
 from typing import NamedTuple
 
 import factors
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib/py"))
+import news  # noqa: E402
 
 PATH = pathlib.Path(__file__).with_name("differences.tsv")
 
@@ -30,16 +34,4 @@ class Intended(NamedTuple):
 
 def read(path: pathlib.Path, news_path: pathlib.Path) -> list[Intended]:
     """Returns the file's entries.  Raises ValueError if one is malformed, or quotes words that are not in the news."""
-    entries = []
-    news = " ".join(news_path.read_text().split())
-    for number, line in enumerate(path.read_text().splitlines(), 1):
-        if not line or line.startswith("#"):
-            continue
-        fields = line.split("\t")
-        if len(fields) != 3 or not fields[2].strip():
-            raise ValueError(f"{path}:{number}: expected a combination, a difference and words of NEWS.md, separated by tabs")
-        combination, pattern, words = fields
-        if words not in news:
-            raise ValueError(f'{path}:{number}: NEWS.md does not say "{words}": add the entry there, or delete this line')
-        entries.append(Intended(factors.parse(combination), pattern))
-    return entries
+    return [Intended(factors.parse(combination), pattern) for combination, pattern in news.read_announced(path, news_path.read_text())]

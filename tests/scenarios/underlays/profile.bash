@@ -137,16 +137,18 @@ ask_doctor() {
 	done >>"$CELLS"
 }
 
-# under_traffic COMMAND…: the connections stay open until all probes have been tried after it
+# under_traffic COMMAND…: the connections stay open until all probes have been tried after it.  Those of a rotation end first: they
+# may lose no datagram, and the burst of probes overflows the receive buffer of wireguard-go.
 under_traffic() {
 	local holder flag=$BATS_TEST_TMPDIR/holding
 	probes hold "$STEP" "$flag" >>"$CELLS" 3>&- 4>&- &
 	holder=$!
 	wait_for test -e "$flag"
 	"$@"
-	probes ask "$STEP" . >>"$CELLS"
+	[[ $STEP == rotate ]] || probes ask "$STEP" . >>"$CELLS"
 	rm "$flag"
 	wait "$holder"
+	[[ $STEP != rotate ]] || probes ask "$STEP" . >>"$CELLS"
 	ask_doctor
 }
 

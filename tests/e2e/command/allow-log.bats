@@ -5,7 +5,7 @@
 #
 #	web, next ---- host 198.51.100.10 ---- 198.51.100.1 far, which also has all of 203.0.113.0/24
 #
-# covers: cli/{network-log,metrics}.* libexec/heddle-log.c libexec/log/* lib/firewall/lists/allow-{log,logger}.* lib/firewall/nft/nflog.*
+# covers: cli/{network-log,metrics}.* libexec/heddle-log.c libexec/log/* lib/firewall/lists/allow-{log,logger}.* lib/firewall/nft/nflog.* lib/kernel/link-counters.*
 # covers: host/inventory/{allow-history,allow-refusals,search-twins}.* cli/map/connections.c tests/stored/log-* docs/allow-lists.md
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # scripts for other shells; bats runs each test in a subshell; capture sets out

@@ -49,10 +49,13 @@ edit_result() {
 	write_network inner 4 '{internal: true}'
 	for network in web stock listed open inner; do container_attach a "on-$network" --network $network; done
 	age_records
-	container_attach a later --network stock
+	container_attach a later-on-web --network stock
 	names 'on-listed on-stock'
 	[[ $errout == *'Add the key'*'otherwise "open"'* ]]
 
+	# A repair would not follow this file.
+	write_network stock 1 '{unpublished: "open", backend: "nftables"}'
+	names 'on-listed on-stock'
 	write_network stock 1 '{unpublished: "open"}'
 	names on-listed
 	# Without a file, the config of the ADD counts.

@@ -143,7 +143,7 @@ list_refused() { prepare_upgrade h 2>&1 | sed -n 's/^heddle: Running: //p'; }
 	prints app list_refused
 
 	# The step of NEWS.md
-	prints '*the ports 8081/tcp*' heddle h doctor
+	prints '*8081->80/tcp*' heddle h ps
 	on_host h iptables -I INPUT -p tcp --dport 8081 -j ACCEPT
 	docker h restart app
 	prepare_upgrade h

@@ -118,6 +118,7 @@ compare_with_model() {
 
 has_no_default_route() { [[ -z $(at "$1" ip route show default) ]]; }
 
+# bats test_tags=slow
 @test "Docker: under an egress list, a conflist without a gateway has the default route that the plugins choose" {
 	need_dockerd
 	host_start a b
@@ -158,6 +159,7 @@ has_no_default_route() { [[ -z $(at "$1" ip route show default) ]]; }
 # has_spare_guard CONTAINER
 has_spare_guard() { at "$1" nft list table inet heddle-spare-guard >/dev/null 2>&1; }
 
+# bats test_tags=slow
 @test "Docker: after a prune, a container that also has one of Docker's bridges can be restricted, and returns at boot" {
 	local i
 	need_dockerd
@@ -208,6 +210,7 @@ has_spare_guard() { at "$1" nft list table inet heddle-spare-guard >/dev/null 2>
 	not has_spare a app
 }
 
+# bats test_tags=slow
 @test "Docker: a node has not applied a list while one of its containers uses docker_gwbridge" {
 	need_dockerd
 	cluster_start a b
@@ -290,6 +293,7 @@ has_spare_guard() { at "$1" nft list table inet heddle-spare-guard >/dev/null 2>
 	has_filter
 }
 
+# bats test_tags=slow
 @test "Docker and Podman have the same tables on an overlay" {
 	need_dockerd
 	need_podman5

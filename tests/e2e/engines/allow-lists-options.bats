@@ -36,6 +36,7 @@ lan_name_server() {
 	wait_for grep -qs ready "$BATS_TEST_TMPDIR/lan"
 }
 
+# bats test_tags=slow
 @test "Docker: lan=NAME opens a server on the LAN, but no container of Docker's own networks" {
 	local name
 	need_dockerd
@@ -57,6 +58,7 @@ lan_name_server() {
 	not connects app 10.7.2.2 443
 }
 
+# bats test_tags=slow
 @test "Docker: doctor and why name a container whose --dns server the list refuses, and their command helps" {
 	local fix='heddle network update --allow-egress-add 192.168.50.1:53/udp web'
 	need_dockerd
@@ -92,6 +94,7 @@ lan_name_server() {
 	[[ $(ask) == SERVFAIL ]]
 }
 
+# bats test_tags=slow
 @test "Docker: a container resolves its own alias from its start, although Docker's resolver is not asked" {
 	local option i
 	need_dockerd

@@ -34,6 +34,7 @@ has_named() { [[ $(refused_containers) == "$*" ]]; }
 	has_named guilty 203.0.113.1 innocent 2001:db8:f::1
 }
 
+# bats test_tags=slow
 @test "Docker: a container keeps its name through an update and a repair, and --container takes what why takes" {
 	local id word
 	need_dockerd

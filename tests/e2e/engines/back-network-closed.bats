@@ -28,6 +28,7 @@ is_online() { wait_for connects app "$OUTSIDE" 7000 && wait_for connects b "$HOS
 is_recorded() { heddle a ps --format '{{.Name}} {{.Ports}}' | grep -e "$1" >/dev/null; }
 is_healthy() { heddle a doctor; }
 
+# bats test_tags=slow
 @test "Docker: update names the containers that it cuts off, and the restart of doctor and why restores them" {
 	local planned said text
 	need_dockerd

@@ -133,6 +133,7 @@ engine_leaves_nothing() {
 	done
 }
 
+# bats test_tags=slow
 @test "Docker's networks leave nothing after docker network rm and prune" {
 	need_dockerd
 	host_start a
@@ -141,6 +142,7 @@ engine_leaves_nothing() {
 	engine_leaves_nothing docker watcher_has_record
 }
 
+# bats test_tags=slow
 @test "Podman's networks leave nothing after podman network rm and prune" {
 	need_podman5
 	PATH=$PODMAN5_PATH:$PATH

@@ -68,6 +68,7 @@ has_driver() { [[ $(heddle b network inspect -f '{{.Driver}}' "$1") == "$2" ]]; 
 	netd_refused a network.checked '{"engine": "docker"}' 'results is missing'
 }
 
+# bats test_tags=slow
 @test "Docker: an entry that containers keep outdated is reported, and replaced when it is safe" {
 	local id
 	need_dockerd

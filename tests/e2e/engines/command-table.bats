@@ -14,11 +14,13 @@ ENGINE_ROWS='(?!drain|connect$|attach$).*'
 
 @test "a namespace" { table --kinds namespace; }
 
+# bats test_tags=slow
 @test "Docker: a container with a published port, and one in another's namespace" {
 	need_dockerd
 	table --kinds 'docker-(port|member)' --rows "$ENGINE_ROWS"
 }
 
+# bats test_tags=slow
 @test "Podman: a container with a published port, and a pod's member" {
 	need_podman5
 	table --kinds 'podman-(port|pod)' --rows "$ENGINE_ROWS"

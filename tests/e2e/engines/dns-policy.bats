@@ -101,6 +101,7 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	heddle a check first
 }
 
+# bats test_tags=slow
 @test "Docker: a list stops forwarding on an internal network, and without DNS --internal needs a stop" {
 	dns_host
 	network sealed --subnet 10.7.1.0/24 --internal --allow-egress good.example.com
@@ -139,6 +140,7 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	run ! has_left 'secret\|good'
 }
 
+# bats test_tags=slow
 @test "Docker: the names and servers of an overlay apply, also after netd has restarted" {
 	need_dockerd
 	cluster_start a

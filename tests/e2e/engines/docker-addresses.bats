@@ -157,6 +157,7 @@ untrace_driver() { kill "$TRACER" && { wait "$TRACER" || :; }; }
 	[[ $(request 10.86.0.0/16) == 10.86.0.2/16 ]]
 }
 
+# bats test_tags=slow
 @test "dockerd: a container gets its interface only after a slow flush of the address's old flows" {
 	need_dockerd
 	docker_host a

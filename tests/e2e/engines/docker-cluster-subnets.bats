@@ -57,6 +57,7 @@ write_stack() {
 	END
 }
 
+# bats test_tags=slow
 @test "Compose is refused a second creation of its cluster network, and the advice works" {
 	need_dockerd
 	need_compose
@@ -84,6 +85,7 @@ write_stack() {
 	wait_for docker_pings b shop-web-1 "$(docker_ip a shop-web-1 back)"
 }
 
+# bats test_tags=slow
 @test "the host reaches a Docker container at once at an overlay's address that another has had" {
 	need_dockerd
 	neighbour() { on_host a ip neighbour show 10.70.0.9; }

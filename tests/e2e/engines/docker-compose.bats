@@ -72,6 +72,7 @@ check_host() {
 	docker_has a "$id"
 }
 
+# bats test_tags=slow
 @test "after a move without down, why and doctor name the lost service name, and down and up restore it" {
 	local fix='Run `docker compose down` and `docker compose up -d`'
 	notes() { heddle a doctor --json | jq -r '.[] | select(.check == "docker-dns") | "\(.severity) \(.finding) \(.fix)"'; }

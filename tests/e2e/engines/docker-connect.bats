@@ -68,6 +68,7 @@ count_elements() {
 }
 has_no_owned_floating_element() { [[ $(on_host a nft list set inet heddle floating4) != *elements* && $(count_elements) == 0 ]]; }
 
+# bats test_tags=slow
 @test "a disconnect withdraws both networks' addresses even while a network's file is invalid" {
 	local network
 	for network in main app; do
@@ -80,6 +81,7 @@ has_no_owned_floating_element() { [[ $(on_host a nft list set inet heddle floati
 	done
 }
 
+# bats test_tags=slow
 @test "a disconnect leaves the elements between the other networks, also if all have one MAC" {
 	local mac=mac-address=02:00:00:00:00:01
 	heddle a network create --subnet 10.63.0.0/24 third
@@ -137,6 +139,7 @@ has_no_owned_floating_element() { [[ $(on_host a nft list set inet heddle floati
 	[[ $(count_elements) == 2 ]] # of app's addresses
 }
 
+# bats test_tags=slow
 @test "a cluster network's anti-spoofing drops the other network's address, unless it has pin=false" {
 	cluster_found a
 	heddle a network create --scope swarm --subnet 10.70.0.0/24 pinned
@@ -154,6 +157,7 @@ has_no_owned_floating_element() { [[ $(on_host a nft list set inet heddle floati
 	[[ $(default_route proxy) == 'via 10.71.0.'* && $(seen_from 10.63.0.2) == "$(host_ip a)" ]]
 }
 
+# bats test_tags=slow
 @test "two networks on one bridge share an element if the container has one MAC on both" {
 	local mac=mac-address=02:00:00:00:00:01
 	heddle a network create --subnet 10.63.0.0/24 -o com.docker.network.bridge.name=shared one
@@ -214,6 +218,7 @@ takes_transactions() {
 }
 
 # HEDDLE_NETWORKS=40 has the limit of 100 transactions for a start.
+# bats test_tags=slow
 @test "the transactions of a start and a repair grow with a container's networks, not with their pairs" {
 	local n=${HEDDLE_NETWORKS:-8} i networks=()
 	for ((i = 3; i <= n; i++)); do

@@ -41,6 +41,7 @@ doctor_passes() { heddle a doctor >/dev/null; }
 	wait_for doctor_passes
 }
 
+# bats test_tags=slow
 @test "doctor notes an interface name that Docker has not applied" {
 	run_tracked router name=jobs,driver-opt=com.docker.network.endpoint.ifname=uplink
 	run_on a plain name=jobs,driver-opt=com.docker.network.endpoint.ifname=eth0

@@ -31,6 +31,7 @@ has_no_findings() { [[ -z $(docker_findings) ]]; }
 # leave_database DIRECTORY: as a dockerd with other settings has left it in the data root
 leave_database() { on_host a sh -c "mkdir -p /var/lib/docker/$1/network/files && touch /var/lib/docker/$1/network/files/local-kv.db"; }
 
+# bats test_tags=slow
 @test "with userns-remap, Traefik's container lists its exposed port, and a port is published beside Docker's macvlan" {
 	printf '%s:200000:65536\n' nobody nogroup | on_host a tee /etc/subuid /etc/subgid
 	leave_database .
@@ -88,6 +89,7 @@ is_relayed() { [[ $(connect b "$(host_ip a)" 8080) == '192.0.0.8 to '* ]]; }
 
 has_closed_ports() { [[ $(docker_findings) == *"note: the published ports of Docker's container web are closed"*'ports=heddle'* ]]; }
 
+# bats test_tags=slow
 @test "doctor notes a database that the driver does not find, and the closed ports; ports=heddle opens them" {
 	docker_host a
 	# dockerd keeps the file open.

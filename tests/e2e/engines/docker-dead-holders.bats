@@ -66,6 +66,7 @@ network_id() { docker_get a "/networks/$1" | jq -r .Id; }
 	[[ $(n_records) == 1 ]]
 }
 
+# bats test_tags=slow
 @test "so does one with a free address, whose port heddle allocates" {
 	host_start a b
 	start_docker_without_watcher
@@ -87,6 +88,7 @@ network_id() { docker_get a "/networks/$1" | jq -r .Id; }
 	connects b "$(host_ip a)" 8080
 }
 
+# bats test_tags=slow
 @test "so do those of a cluster network with Docker's IPAM, whether or not their old interface still exists" {
 	cluster_start a
 	start_docker_without_watcher
@@ -105,6 +107,7 @@ network_id() { docker_get a "/networks/$1" | jq -r .Id; }
 	[[ $(n_records) == 2 ]]
 }
 
+# bats test_tags=slow
 @test "only a holder on the same Docker network whose sandbox is gone is removed" {
 	local shop second sandboxes=/run/docker/exec/netns
 	host_start a
@@ -139,6 +142,7 @@ network_id() { docker_get a "/networks/$1" | jq -r .Id; }
 	not has_endpoint ended
 }
 
+# bats test_tags=slow
 @test "without a machine ID, a lease from before a power cut is freed by its cached result" {
 	host_start a
 	on_host a mount --bind /dev/null /etc/machine-id

@@ -43,6 +43,7 @@ is_only_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $
 	is_only_local 8007
 }
 
+# bats test_tags=slow
 @test "the flag counts too, and a docker_gwbridge with an earlier default does not" {
 	docker_host a --default-network-opt "bridge=$BINDING=$HOST"
 	network_new a plain
@@ -82,6 +83,7 @@ is_only_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $
 	[[ $(at app ip -o link show eth0) == *' mtu 1400 '* ]]
 }
 
+# bats test_tags=slow
 @test "a default address of :: is for IPv6 only, and one in an unreadable file counts as 127.0.0.1" {
 	local config="{\"default-network-opts\": {\"bridge\": {\"$BINDING\": \"::\"}}}"
 	on_host a tee /run/daemon.json <<<"$config"

@@ -20,6 +20,7 @@ teardown() { docker_teardown; hosts_teardown; }
 
 resolves_outside_name() { [[ $(lookup box www.example.org) == 'NOERROR 192.0.2.7' ]]; }
 
+# bats test_tags=slow
 @test "a firewall in the container that rejects or redirects forwarded queries; the exemption helps" {
 	network_new a dev
 	run_tracked box dev
@@ -39,6 +40,7 @@ resolves_outside_name() { [[ $(lookup box www.example.org) == 'NOERROR 192.0.2.7
 	resolves_outside_name
 }
 
+# bats test_tags=slow
 @test "a container that queries Docker's resolver at its gateway, on a network with dns-servers" {
 	network_new a kind --subnet 10.61.0.0/24 -o dns-servers=10.99.0.2
 	run_tracked box kind

@@ -72,6 +72,7 @@ mac_of() { docker_ip a "$1" "$2" MacAddress; }
 	on_host a test -e $leases/fd00:6::2
 }
 
+# bats test_tags=slow
 @test "a container that is recreated with its old MAC address shares it with no other, and a LAN learns a new one" {
 	local mac
 	lan_knows() { [[ $(on_host b ip neighbour show 10.99.0.200) == *"$1"* ]]; }
@@ -118,6 +119,7 @@ mac_of() { docker_ip a "$1" "$2" MacAddress; }
 	[[ $(default_route proxy) == 'via 10.7.10.1 '* && ! -s $BATS_TEST_TMPDIR/driver-a.log ]]
 }
 
+# bats test_tags=slow
 @test "the process that serves dockerd keeps no memory for an endpoint that has left" {
 	local driver before
 	need_dockerd

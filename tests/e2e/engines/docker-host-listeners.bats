@@ -60,6 +60,7 @@ has_socket() { [[ -n $(on_host a ss -Hlntu "sport = :$1") ]]; }
 	docker a start git
 }
 
+# bats test_tags=slow
 @test "other overlaps start, and doctor warns" {
 	hold_socket AF_INET SOCK_DGRAM 0.0.0.0 67 SOL_SOCKET SO_BINDTODEVICE "b'lo'"
 	hold_socket AF_INET SOCK_DGRAM 0.0.0.0 81
@@ -88,6 +89,7 @@ while True: s.accept()[0].sendall(b'host\n')"
 has_server_at() { [[ -n $(on_host a ss -Hlnt "src [$1]:$2") ]]; }
 is_program() { [[ $(at "$1" busybox nc -w 1 "$2" "$3" </dev/null) == host ]]; }
 
+# bats test_tags=slow
 @test "a program keeps the one address at which it listens, unless it is a user's, or the container names it" {
 	serve_at 127.0.0.53 80
 	serve_at ::1 80
@@ -117,6 +119,7 @@ is_program() { [[ $(at "$1" busybox nc -w 1 "$2" "$3" </dev/null) == host ]]; }
 	is_program a 127.0.0.53 80
 }
 
+# bats test_tags=slow
 @test "a running container is connected all the same, and keeps the port through a repair" {
 	network_new a closed --internal
 	docker a network create --internal theirs
@@ -137,6 +140,7 @@ is_program() { [[ $(at "$1" busybox nc -w 1 "$2" "$3" </dev/null) == host ]]; }
 	wait_for is_served_by $HOST 22
 }
 
+# bats test_tags=slow
 @test "a container that runs on Docker's macvlan gets only its free ports by a connect" {
 	network_new a home --subnet 10.61.2.0/24
 	docker a network create -d macvlan -o parent=eth0 --subnet 10.99.0.0/24 --ip-range 10.99.0.192/28 lan
@@ -149,6 +153,7 @@ is_program() { [[ $(at "$1" busybox nc -w 1 "$2" "$3" </dev/null) == host ]]; }
 	grep -q 'port 22/tcp of endpoint .* on network home is not published: ' "$BATS_TEST_TMPDIR/driver-a.log"
 }
 
+# bats test_tags=slow
 @test "doctor does not take the container's own docker-proxy for a rival" {
 	run_on a web direct -p 8080:80
 	docker a network connect bridge web

@@ -86,6 +86,7 @@ stays_inside() {
 	resolves app www.example.com 192.0.2.7
 }
 
+# bats test_tags=slow
 @test "a container that may ask the host's second server still falls back to it" {
 	(($(docker_major a) < 28)) || skip "this Docker asks the host's servers from the host"
 	use_servers $ROUTER $PUBLIC
@@ -98,6 +99,7 @@ stays_inside() {
 	heddle a doctor
 }
 
+# bats test_tags=slow
 @test "no query is redirected under dev=, beside a tunnel or past another gateway; the command of doctor and why helps" {
 	local fix="heddle network update --allow-egress-add $ROUTER:53/udp web"
 	(($(docker_major a) < 28)) || skip "this Docker asks the host's servers from the host"
@@ -151,6 +153,7 @@ edit_state() {
 		"$file" "$TOP_DIR/tests/stored/docker-sandbox-2.json" "$2"
 }
 
+# bats test_tags=slow
 @test "names resolve if the host's server is a cloud's metadata address, also in a container that 2.8.0 started" {
 	local mock=168.63.129.16
 	(($(docker_major a) < 28)) || skip "this Docker asks the host's servers from the host"

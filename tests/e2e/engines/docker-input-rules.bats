@@ -116,6 +116,7 @@ follow_why() {
 	wait_for has_no_elements a
 }
 
+# bats test_tags=slow
 @test "an overlay takes ports=heddle, and its ports obey ufw too" {
 	cluster_found a
 	docker_host a --iptables=false

@@ -63,6 +63,7 @@ packets() { at "$1" ip -j -s link show "$2" | jq '.[0].stats64.tx.packets'; }
 	serves_everyone 8081
 }
 
+# bats test_tags=slow
 @test "a running container keeps its ports and its default route when Docker's macvlan is connected" {
 	lan_new macvlan
 	run_tracked app home -p 8080:80 -p 8080:80/udp
@@ -124,6 +125,7 @@ packets() { at "$1" ip -j -s link show "$2" | jq '.[0].stats64.tx.packets'; }
 	[[ $(at app ip route show table all default) != *10.7.9.1* ]]
 }
 
+# bats test_tags=slow
 @test "a container with a port is connected to an IPv6-only network that has a gateway" {
 	(($(docker_major a) >= 28)) || skip "Docker has networks without IPv4 from version 28 on"
 	network_new a six --ipv4=false --ipv6 --subnet fd00:1::/64
@@ -146,6 +148,7 @@ packets() { at "$1" ip -j -s link show "$2" | jq '.[0].stats64.tx.packets'; }
 	routes_via four 10.7.1.1
 }
 
+# bats test_tags=slow
 @test "after a macvlan's parent has returned, the watcher and doctor name the restart that restores the default route" {
 	on_host a ip link add usb0 up type bridge
 	docker a network create -d heddle -o parent=usb0 --subnet 10.98.0.0/24 --gateway 10.98.0.1 usb

@@ -68,6 +68,7 @@ resolvers_run() { [[ -n $(resolvers_of a) ]]; }
 	not connects jailed "$(host_ip b)" 7001
 }
 
+# bats test_tags=slow
 @test "without a PID file that names dockerd, the driver stops waiting and doctor fails; with one, the watcher's restart heals it" {
 	DOCKERD_PIDFILE=/run/elsewhere.pid docker_host a
 	network_new a web

@@ -106,6 +106,7 @@ ask_after() {
 	wait "$first" $!
 }
 
+# bats test_tags=slow
 @test "each query of a batch sees the changes that were made before it was sent" {
 	host_start a
 	stub_resolver a

@@ -61,6 +61,7 @@ crash() { kill -KILL "$(docker_get a "/containers/$1/json" | jq .State.Pid)"; }
 	[[ $status -eq 1 && $output == *'container database is stopped'*--force-recreate* ]]
 }
 
+# bats test_tags=slow
 @test "a Docker container gets NXDOMAIN for a dead host's name, unless one of Docker's networks has it" {
 	answer_is() { [[ $(lookup app "$1") == "$2" ]]; }
 	cluster_start a b

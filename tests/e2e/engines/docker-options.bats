@@ -207,6 +207,7 @@ watcher_end() {
 	not grep -q theirs "$BATS_TEST_TMPDIR/doctor"
 }
 
+# bats test_tags=slow
 @test "dockerd: a subnet, relay and routedSources are not overridden, and doctor advises in Compose's terms" {
 	need_dockerd
 	need_compose

@@ -33,6 +33,7 @@ type_with_docker() {
 		"$BATS_TEST_TMPDIR/services.md" "a=${HOST_PIDS[a]}" "b=${HOST_PIDS[b]}"
 }
 
+# bats test_tags=slow
 @test "a changed env file replaces the task of a service on its own overlay, as docs/from-git.md says" {
 	mkdir "$BATS_TEST_TMPDIR/bin"
 	printf '#!/bin/sh\nexec %s --cni-plugin-path %s "$@"\n' "$HEDDLE" "$PLUGINS" >"$BATS_TEST_TMPDIR/bin/heddle"
@@ -68,6 +69,7 @@ has_two_tasks() { [[ $(heddle a service ls --format '{{.Replicas}}') == 2/2 ]]; 
 
 serves_hello() { [[ $(on_host b curl -s --noproxy '*' --max-time 5 "http://$1:8080") == hello ]]; }
 
+# bats test_tags=slow
 @test "the Compose guide's stack gets both address families with the lines of docs/networks.md" {
 	local family
 	need_compose

@@ -50,6 +50,7 @@ teardown() {
 	[[ -z $output ]]
 }
 
+# bats test_tags=slow
 @test "dockerd: a container's start and end cause no work, and leave nothing to repair" {
 	need_dockerd
 	local network
@@ -68,6 +69,7 @@ teardown() {
 	done
 }
 
+# bats test_tags=slow
 @test "dockerd: a check waits for a disconnect that is about to block Docker's resolver" {
 	need_dockerd
 	local lock sandbox disconnect check

@@ -55,6 +55,7 @@ resolves_late() {
 	resolves_late connected 10.7.1.7
 }
 
+# bats test_tags=slow
 @test "the wait for a neighbour's names ends, even if they never come" {
 	docker a create --name web --network closed bb
 	hide_api
@@ -63,6 +64,7 @@ resolves_late() {
 	[[ $(lookup client nobody A tcp) == NXDOMAIN ]]
 }
 
+# bats test_tags=slow
 @test "while dockerd starts, names come from its files, and only a name that cannot be read gets SERVFAIL" {
 	docker a create --name web --network closed --ip 10.7.1.6 --network-alias started --network-alias '*.web.example' bb
 	silence_api
@@ -88,6 +90,7 @@ resolves_late() {
 	answers client nobody NXDOMAIN
 }
 
+# bats test_tags=slow
 @test "while dockerd starts, a name that two networks have resolves in Docker's order" {
 	docker a network create --subnet 10.7.2.0/24 first
 	network_new a shared --subnet 10.7.3.0/24
@@ -114,6 +117,7 @@ resolves_late() {
 	wait $client
 }
 
+# bats test_tags=slow
 @test "a client that keeps its UDP socket follows the resolver through a connect, a restart and a disconnect" {
 	local upstream port
 	stub_resolver a
@@ -149,6 +153,7 @@ resolves_late() {
 	wait_for 10 from_port 4001 www.example.com 'NOERROR 192.0.2.7'
 }
 
+# bats test_tags=slow
 @test "the resolver forwards 1,024 queries at a time, and drops further ones" {
 	(($(ulimit -Hn) >= 6000)) || skip "the hard limit on open files is below 6000"
 	name_server a 127.0.0.9 9:-1
@@ -159,6 +164,7 @@ resolves_late() {
 	(($(at client ss -Hun dst 169.254.53.53:53 | wc -l) == 1024))
 }
 
+# bats test_tags=slow
 @test "the resolver serves 32 TCP connections, and the next one when one of them is closed" {
 	at client python3 -IS - <<-'END'
 		import select, socket

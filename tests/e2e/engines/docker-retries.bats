@@ -39,6 +39,7 @@ cache_is() { on_host a mount -o "remount,bind,$1" /var/lib/cni; }
 	wait_for connects b "$(host_ip a)" 8082
 }
 
+# bats test_tags=slow
 @test "so is a disconnect that has failed after its interface was deleted, while the container keeps running" {
 	docker_host a
 	network_new a web --subnet 10.50.0.0/24
@@ -58,6 +59,7 @@ cache_is() { on_host a mount -o "remount,bind,$1" /var/lib/cni; }
 state_of() { echo "/run/heddle/docker-sandboxes/$(basename "$(docker a inspect -f '{{.NetworkSettings.SandboxKey}}' "$1")")"; }
 is_complete() { on_host a jq -e 'has("pending") | not' "$(state_of "$1")" >/dev/null; }
 
+# bats test_tags=slow
 @test "only the step of a start that has failed is tried again" {
 	local lock
 	docker_host a
@@ -94,6 +96,7 @@ is_complete() { on_host a jq -e 'has("pending") | not' "$(state_of "$1")" >/dev/
 	wait_for is_complete app
 }
 
+# bats test_tags=slow
 @test "a container whose state is locked does not hold up another's events" {
 	local lock
 	docker_host a
@@ -113,6 +116,7 @@ is_complete() { on_host a jq -e 'has("pending") | not' "$(state_of "$1")" >/dev/
 	wait_for resolves quick slower.heddle.internal "$(docker_ip a slower web)"
 }
 
+# bats test_tags=slow
 @test "the watcher closes its event stream as soon as dockerd begins to stop, which would wait for it" {
 	local pid
 	has_clients() { [[ -n $(on_host a ss -Hx state established src /run/docker.sock) ]]; }

@@ -31,12 +31,14 @@ start_server() {
 
 teardown() { server_teardown; }
 
+# bats test_tags=slow
 @test "a stopped Docker stays stopped, and the stacks come back when it is started, or activated by its socket" {
 	start_server
 	accident_stop
 	accident_stop_and_socket_activation
 }
 
+# bats test_tags=slow
 @test "the stacks come back after a restart and a crash of dockerd, and outside names resolve under the entry internet" {
 	start_server internet
 	accident_restart
@@ -48,11 +50,13 @@ teardown() { server_teardown; }
 	accident_slow_boot
 }
 
+# bats test_tags=slow
 @test "a container in a crash loop does not start a stopped Docker, and has its name and port once it stays up" {
 	start_server
 	accident_crash_loop
 }
 
+# bats test_tags=slow
 @test "with live restore, the stacks outlive a restart and a stop, and containers that end meanwhile come back" {
 	start_server internet
 	server_use_live_restore
@@ -60,6 +64,7 @@ teardown() { server_teardown; }
 	accident_live_stop
 }
 
+# bats test_tags=slow
 @test "Docker 28 with live restore: containers that end in a crash of dockerd or in a power cut come back, and no forbidden packet arrives" {
 	DOCKER_DIR=$ENGINES_DIR/docker-28 start_server names
 	server_use_live_restore
@@ -67,6 +72,7 @@ teardown() { server_teardown; }
 	accident_power_cut
 }
 
+# bats test_tags=slow
 @test "the drop-in of heddle-docker(8) lets a container take a port from a program of the host" {
 	local start=(machine_docker a run --rm --detach --network direct --publish 22:80 --volume /srv/heddle:/www bb httpd -f -h /www)
 	start_server

@@ -90,6 +90,7 @@ pin_spare() {
 	not has_table heddle-spare-guard
 }
 
+# bats test_tags=slow
 @test "without dockerd's API and docker_gwbridge, a container that leaves Docker's bridge gets no spare" {
 	docker a network rm docker_gwbridge
 	docker a network create front
@@ -104,6 +105,7 @@ pin_spare() {
 	routes_via job 10.7.1.1
 }
 
+# bats test_tags=slow
 @test "a connect fails if a blocking rule cannot be installed, but not if the resolver cannot start" {
 	local owner
 	docker a network disconnect back app
@@ -125,6 +127,7 @@ pin_spare() {
 	wait_for resolves app app 10.7.1.9
 }
 
+# bats test_tags=slow
 @test "a running container gets the guard with its network's first list, and a new one after a prune" {
 	network_new a open --subnet 10.7.2.0/24
 	docker a network create front

@@ -75,6 +75,7 @@ calls_per_start() {
 	((beside * 10 <= exposed * 12))
 }
 
+# bats test_tags=slow
 @test "a start and a stop read no other network's conflist, and follow an edit of their own" {
 	local log=$BATS_TEST_TMPDIR/calls
 	strace -o /dev/null true || skip "machine: strace does not work"
@@ -104,6 +105,7 @@ forwards() { connects b $HOST "$1"; }
 has_no_veths() { (($(on_host a ip -o link show type veth | wc -l) == 1)); }
 start_web() { docker a start web >/dev/null && track web && listen web 80 && wait_for forwards 8080; }
 
+# bats test_tags=slow
 @test "a container with ports stops and starts again while docker stats runs, and after a live restore" {
 	local stats=$BATS_TEST_TMPDIR/stats before
 	has_samples() { (($(grep -c 'web [1-9]' "$stats") > $1)); }

@@ -65,6 +65,7 @@ image_labels_give_no_name() {
 }
 
 # Docker 29 lists no subnets for a config-only network.  An entry that is created without them gives the same reply.
+# bats test_tags=slow
 @test "a config-only entry without listed subnets is replaced only if its label lacks the network's" {
 	need_dockerd
 	local id

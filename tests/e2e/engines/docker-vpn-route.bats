@@ -68,6 +68,7 @@ is_cut_off_without_tunnel() {
 	diff /dev/null "$BATS_TEST_TMPDIR/driver-a.log"
 }
 
+# bats test_tags=slow
 @test "it starts beside one of Docker's bridges in either order, also at boot" {
 	local name when orders=
 	(($(docker_major a) >= 28)) || skip "this Docker joins all networks before it adds a route"

@@ -277,6 +277,7 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 	nothing_is_left a
 }
 
+# bats test_tags=slow
 @test "dockerd: doctor names flushed rules of Docker, and its fix brings them and all containers back" {
 	need_dockerd
 	host_start a
@@ -326,6 +327,7 @@ swarm_answers() { swarm NetworkDriver.GetCapabilities '{}' >/dev/null 2>&1; }
 
 both_run() { [[ $(docker "$1" ps --format '{{.Names}}' | sort | xargs) == "c1 c2" ]]; }
 
+# bats test_tags=slow
 @test "dockerd: containers with restart=always return after a reboot" {
 	need_dockerd
 	cluster_start a b
@@ -354,6 +356,7 @@ both_run() { [[ $(docker "$1" ps --format '{{.Names}}' | sort | xargs) == "c1 c2
 	docker a network rm lows web >/dev/null
 }
 
+# bats test_tags=slow
 @test "dockerd: after a total power failure, containers start once the other hosts are back" {
 	need_dockerd
 	cluster_start a b
@@ -383,6 +386,7 @@ both_run() { [[ $(docker "$1" ps --format '{{.Names}}' | sort | xargs) == "c1 c2
 with_docker() { on_host "$1" env DOCKER_HOST=unix:///run/docker.sock PATH="/usr/bin:$PATH" "$HEDDLE" "${@:2}"; }
 
 
+# bats test_tags=slow
 @test "five running containers survive a netd kill" {
 	need_dockerd
 	local i pids=() ip begin
@@ -428,6 +432,7 @@ docker_pid() { docker "$1" inspect -f '{{.State.Pid}}' "$2"; }
 on_its_own() { on_host "$1" "$HEDDLE" network inspect web --format '{{len .Containers}}'; }
 has_containers() { [[ $(on_its_own "$1") == "$2" ]]; }
 
+# bats test_tags=slow
 @test "two dockerds and a Podman share a network, and reach each other" {
 	need_dockerd
 	need_podman
@@ -525,6 +530,7 @@ has_no_elements_of_containers() { ! our_elements "$1" | grep -q 'eth0\|docker'; 
 	done
 }
 
+# bats test_tags=slow
 @test "Docker containers on two hosts resolve each other and heddle attach containers" {
 	need_dockerd
 	local host ip

@@ -30,6 +30,7 @@ nothing_left_the_host() { [[ $(on_host b nft -j list counter inet count seen | j
 # inside CONTAINER SCRIPT: run SCRIPT as the host's root in a tracked container's file system
 inside() { nsenter --target "${PLACE_PIDS[$1]}" --mount --root --wd /bin/busybox sh -ec "$2"; }
 
+# bats test_tags=slow
 @test "Docker: a name server that does not answer, a lost default route, and files that are none" {
 	need_dockerd
 	on_host a sh -c 'echo nameserver 10.99.0.2 >/run/resolv && mount --bind /run/resolv /etc/resolv.conf'
@@ -107,6 +108,7 @@ resolv-conf: container web may resolve no outside name: its own firewall rejects
 	nothing_left_the_host
 }
 
+# bats test_tags=slow
 @test "Docker: why suggests a restart for a lost default route, also if the container has disabled IPv6" {
 	need_dockerd
 	docker_host a

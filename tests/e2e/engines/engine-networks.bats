@@ -108,6 +108,7 @@ host_state() {
 	on_host a mv /run/moved.sock /run/docker.sock
 }
 
+# bats test_tags=slow
 @test "root's map has the crashed services of running projects; a user's map has none, and listings ask for no stopped container" {
 	local trace=$BATS_TEST_TMPDIR/trace command
 	# project NAME SERVICE:SCRIPT…: starts it, with containers that have the services' names

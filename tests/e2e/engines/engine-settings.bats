@@ -53,6 +53,7 @@ podman_container() {
 	done < <(grep -v '^#' "$BATS_TEST_DIRNAME/engine-settings.tsv")
 }
 
+# bats test_tags=slow
 @test "Podman: dns_servers of containers.conf replaces the host's servers, and why names one that fails" {
 	local dir=/etc/containers/containers.conf.d
 	need_podman5
@@ -191,6 +192,7 @@ answers() { [[ $(lookup "$1" wiki.example.org A at=169.254.53.53) == "NOERROR 19
 is_refused() { [[ $(lookup "$1" wiki.example.org A at=169.254.53.53) =~ ^(NXDOMAIN|SERVFAIL|REFUSED) ]]; }
 resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.'* ]]; }
 
+# bats test_tags=slow
 @test "Podman: --dns counts only for a server that the container could reach itself" {
 	need_podman5
 	start_hosts
@@ -268,6 +270,7 @@ resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.
 	[[ $output != *'container member'* ]]
 }
 
+# bats test_tags=slow
 @test "Podman: doctor names a container whose --dns is refused or ignored, until its network has that server" {
 	need_podman5
 	start_hosts
@@ -334,6 +337,7 @@ quadlet() {
 
 quadlet_is_applied() { with_engines doctor --json | jq_true 'all(.check != "quadlet")'; }
 
+# bats test_tags=slow
 @test "Podman: doctor fails for an edit of a Quadlet network until the network is removed" {
 	local list="Options=\"allow-egress=$OUTSIDE:7000, $OUTSIDE:7001\""
 	need_podman5
@@ -377,6 +381,7 @@ quadlet_is_applied() { with_engines doctor --json | jq_true 'all(.check != "quad
 	quadlet_is_applied
 }
 
+# bats test_tags=slow
 @test "Podman: doctor and why say where host.containers.internal leads nowhere, and the gateway works" {
 	local name=host.containers.internal
 	need_podman5
@@ -397,6 +402,7 @@ quadlet_is_applied() { with_engines doctor --json | jq_true 'all(.check != "quad
 	wait_for says "--add-host $name:10.81.0.1" why app $name:7000
 }
 
+# bats test_tags=slow
 @test "Docker: doctor and why name a name server that the host no longer has, and doctor a label that is not in effect" {
 	need_dockerd
 	start_hosts

@@ -95,6 +95,7 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 	assert_no_firewall_state
 }
 
+# bats test_tags=slow
 @test "backend firewalld: the configured zone, GC, and firewalld's errors" {
 	firewalld_start
 	keys=([a]='.backend = "firewalld" | .firewalldZone = "work"' [b]='.backend = "firewalld" | .firewalldZone = "nowhere"')
@@ -181,6 +182,7 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 	! grep -qs "$DBUS_SYSTEM_BUS_ADDRESS" /run/heddle/silent-* || fail "they have answered"
 }
 
+# bats test_tags=slow
 @test "an address saved in firewalld's permanent settings is removed with its container" {
 	firewalld_start
 	keys[a]='.backend = ""'
@@ -195,6 +197,7 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 	assert_sees_outside c2
 }
 
+# bats test_tags=slow
 @test "heddle gc finds stale sources after a power-off, and keeps the administrator's" {
 	heddle_setup
 	firewalld_start
@@ -229,6 +232,7 @@ sources() { firewall-cmd --zone="${1:-trusted}" --list-sources | tr ' ' '\n' | g
 is_admitted() { firewall_admit "$@" && ((status == 0)); }
 has_source() { [[ $(sources) == 10.55.0.*/32 ]]; }
 
+# bats test_tags=slow
 @test "doctor's fix adds the bridges of multi-host networks to a zone" {
 	heddle_setup
 	firewalld_start
@@ -239,6 +243,7 @@ has_source() { [[ $(sources) == 10.55.0.*/32 ]]; }
 	[[ $(firewall-cmd --get-zone-of-interface=hb-+) == trusted ]]
 }
 
+# bats test_tags=slow
 @test "the zone that was installed while firewalld ran: doctor's fix loads it, and cuts nothing off" {
 	local zones=$BATS_TEST_TMPDIR/zones
 	heddle_setup
@@ -335,8 +340,10 @@ follows_reloads() {
 	assert_json 'map(select(.check == "firewalld")) | length == 1 and (.[0] | (.finding | contains("policy_mine")) and (.fix | contains("repair") | not))'
 }
 
+# bats test_tags=slow
 @test "a container in the zone heddle is a source only while a policy needs that, which doctor notes" { follows_reloads; }
 
+# bats test_tags=slow
 @test "firewalldZone adds sources in the zone heddle too; DEL and GC remove them when none is needed any more" {
 	install_zone
 	firewalld_start
@@ -460,6 +467,7 @@ need_firewalld_2() { [[ -e $ENGINES_DIR/firewalld-2/complete ]] || skip "run tes
 	[[ $out != *"not on the system bus"* ]]
 }
 
+# bats test_tags=slow
 @test "DEL cleans up after an ADD that was killed at any request" {
 	firewalld_start
 	pair_add c1 eth0 10.1.0.5/24
@@ -476,6 +484,7 @@ need_firewalld_2() { [[ -e $ENGINES_DIR/firewalld-2/complete ]] || skip "run tes
 	assert_error 999 heddle-firewalld beside
 }
 
+# bats test_tags=slow
 @test "without the helper, the default backend warns, and fails only for a zone that may restrict" {
 	local alone=$BATS_TEST_TMPDIR/plugins
 	install -D -t "$alone" "$PLUGINS/firewall"

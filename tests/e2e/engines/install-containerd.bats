@@ -112,6 +112,7 @@ assert_refused() {
 	assert_stock_files_work
 }
 
+# bats test_tags=slow
 @test "containerd 2.1 follows install and --undo in Debian's, its own and Docker's file" {
 	use_containerd docker-28
 	assert_stock_files_work

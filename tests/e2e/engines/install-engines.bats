@@ -102,6 +102,7 @@ default_runtime_is() { [[ $(docker_get a /info | jq -r .DefaultRuntime) == "$1" 
 }
 
 # The steps of "Before you upgrade to Debian 13" in docs/podman.md.  Both releases of Podman share one storage.
+# bats test_tags=slow
 @test "Podman 4's containers start under Podman 5 after the steps of the manual" {
 	local network drop_in=/etc/containers/containers.conf.d/50-heddle.conf
 	need_podman

@@ -113,6 +113,7 @@ strict_rp_filter() { on_host a sysctl -qw net.ipv4.conf.{all,default,eth0}.rp_fi
 withdraws() { heddle a repair && is_removed; }
 doctor_says() { heddle a doctor --json | jq_true --arg text "$1" 'any(.check == "host-access" and (.finding | contains($text)))'; }
 
+# bats test_tags=slow
 @test "host access is withdrawn while Docker's own IPAM has given its address to a container" {
 	need_dockerd
 	docker_host a

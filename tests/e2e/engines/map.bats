@@ -75,6 +75,7 @@ fits_window() {
 	[[ ! $(page_text body) =~ [0-9a-f]{13} ]]
 }
 
+# bats test_tags=slow
 @test "the map of a Compose stack on two hosts shows names, ports, a healthy pair, a host that dies, and a fault on Docker's own bridge" {
 	local host
 	cluster_start a b

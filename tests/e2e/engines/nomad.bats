@@ -192,6 +192,7 @@ has_no_attachments() { [[ -z $(heddle "$1" ps --quiet) ]]; }
 	has_no_setup_error
 }
 
+# bats test_tags=slow
 @test "Nomad: a node switches from the upstream plugins to heddle's with a running task" {
 	local plugin alloc
 	[[ -x $UPSTREAM/portmap ]] || skip "no upstream plugins in $UPSTREAM: install containernetworking-plugins"

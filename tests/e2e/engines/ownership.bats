@@ -101,6 +101,7 @@ removed_by() {
 	still_work "$2"
 }
 
+# bats test_tags=slow
 @test "docker network prune deletes only a network that Docker created, and that no other engine needs" {
 	removed_by docker podman prune --force
 }
@@ -113,6 +114,7 @@ removed_by() {
 	only_gone docker-{none,stopped,running}
 }
 
+# bats test_tags=slow
 @test "podman network prune deletes only a network that Podman created, and that no other engine needs" {
 	removed_by podman docker prune --force
 }
@@ -121,6 +123,7 @@ removed_by() {
 	removed_by podman docker rm "${ALL[@]}"
 }
 
+# bats test_tags=slow
 @test "heddle network prune deletes only a network that it created, and that no engine needs" {
 	create_all
 	add_container docker stopped
@@ -172,6 +175,7 @@ write_compose_file() {
 }
 
 # dockerd waits 15 s for each call to a driver that is missing.
+# bats test_tags=slow
 @test "compose up works after a compose down without the driver, and the late deletion removes nothing in use" {
 	docker_host a
 	write_compose_file
@@ -262,6 +266,7 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 	nothing_is_left a
 }
 
+# bats test_tags=slow
 @test "docker network rm keeps a network for a stopped container on a second entry" {
 	docker_host a
 	network_new a first --subnet 10.75.0.0/24
@@ -277,6 +282,7 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 	[[ $status -eq 1 ]]
 }
 
+# bats test_tags=slow
 @test "renaming a docker-ID network waits for reserved addresses, and keeps the administrator's changes" {
 	local id fallback file before
 	docker_host a
@@ -408,6 +414,7 @@ lacks_finding() { [[ $(heddle a doctor --json) != *"$1"* ]]; }
 	on_host a jq -e '.labels.team == "b"' /var/lib/heddle/podman/shop.json
 }
 
+# bats test_tags=slow
 @test "the driver reads netd.conf as netd does; while that is UTF-16 it names the cause, and still removes" {
 	local form
 	docker_host a

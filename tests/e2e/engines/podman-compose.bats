@@ -107,6 +107,7 @@ podman_option() { podman5 a network inspect --format "{{index .Options \"$2\"}}"
 	[[ $output == *'network theirs is not in effect: its driver bridge ignores it'* ]] || fail "$output"
 }
 
+# bats test_tags=slow
 @test "a stack works after a restart, and after down and up" {
 	stack_up
 	compose a shop restart

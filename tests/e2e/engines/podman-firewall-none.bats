@@ -134,6 +134,7 @@ why() { capture on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$H
 	[[ -z $(ask TCP 8080 $stranger) ]]
 }
 
+# bats test_tags=slow
 @test "IPv6 clients obey the input rules, also if the container has two networks, and an internal network stays closed" {
 	podman5 a network create --driver heddle --ipv6 one
 	podman5 a network create --driver heddle --ipv6 two

@@ -56,11 +56,15 @@ compare() {
 }
 
 @test "one network: addresses, routes, names and reachability" { compare one_network; }
+# bats test_tags=slow
 @test "options of podman network create" { compare create_options; }
+# bats test_tags=slow
 @test "options of podman run" { compare run_options; }
 @test "published ports" { compare ports; }
+# bats test_tags=slow
 @test "two networks: connect, disconnect, metrics and internal networks" { compare two_networks; }
 @test "isolation between networks" { compare isolation; }
+# bats test_tags=slow
 @test "beside a network of Podman's own driver" { compare beside_bridge; }
 
 # documented_scenarios: the IDs in the comments that mark some text, and the differences that ask nothing of users:

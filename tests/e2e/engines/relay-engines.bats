@@ -110,6 +110,7 @@ check_modes() {
 	wait_for has_no_elements a
 }
 
+# bats test_tags=slow
 @test "Podman: the relay option, and a ban in FORWARD" {
 	local mode n=0
 	need_podman5
@@ -132,6 +133,7 @@ check_modes() {
 	check_modes FORWARD
 }
 
+# bats test_tags=slow
 @test "after its dual-stack network, a container with a UDP port keeps IPv6 clients with Docker, but not with Podman" {
 	need_dockerd
 	need_podman5

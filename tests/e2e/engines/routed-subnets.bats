@@ -20,6 +20,7 @@ is_open() { wait_for connects "$1" "$2" 22; }
 is_closed() { [[ $(connect_briefly lan "$1" 22) == nothing ]]; }
 has_acls() { [[ $(on_host a nft list table inet heddle | grep -cE 'chain r[0-9a-f]{14} ') == "$1" ]]; }
 
+# bats test_tags=slow
 @test "block-routed-except closes the subnets behind a Docker container, on a host that forwards everything" {
 	local subnet
 	need_dockerd

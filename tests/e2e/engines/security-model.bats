@@ -31,18 +31,21 @@ security() {
 
 @test "the security model holds for the plugin guide's conflist" { security guide --only "$COMMON"; }
 
+# bats test_tags=slow
 @test "the security model holds for Compose" {
 	need_dockerd
 	need_compose
 	security compose --only "$COMMON"
 }
 
+# bats test_tags=slow
 @test "the security model holds for Podman" {
 	need_podman5
 	security podman --only "$COMMON"
 }
 
 # Without `strict`: netavark's isolate=strict also closes published ports to other networks, and heddle's does not.
+# bats test_tags=slow
 @test "no cell is open with heddle and closed with Podman's own driver" {
 	need_podman5
 	security netavark --only plain,twin,open,inner,ipv4,vm,vpn

@@ -30,6 +30,7 @@ teardown() {
 # mock NAME COMMAND
 mock() { install -D <(printf '#!/bin/sh\n%s\n' "$2") "$BATS_TEST_TMPDIR/mocks/$1"; }
 
+# bats test_tags=slow
 @test "make install labels the users' socket and its own programs, adds no rule, and make uninstall undoes that" {
 	local plugins=/usr/lib/c++.d before=$BATS_TEST_TMPDIR/before program
 	selinux_build_policy

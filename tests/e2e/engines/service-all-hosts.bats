@@ -103,6 +103,7 @@ start_on() {
 	[[ -z $(docker a ps -aq && docker b ps -aq) ]]
 }
 
+# bats test_tags=slow
 @test "a broken image on the second host stops the third, and a dead host is named" {
 	docker_cluster a b c
 	build b app:2 :
@@ -123,6 +124,7 @@ start_on() {
 	[[ -z $(docker c ps -aq) ]]
 }
 
+# bats test_tags=slow
 @test "updates with --this-host run in parallel, and do not stop first by themselves" {
 	local update vip
 	docker_cluster a b
@@ -138,6 +140,7 @@ start_on() {
 	versions_are 2
 }
 
+# bats test_tags=slow
 @test "create --update makes the service equal to its command line" {
 	local ports task version
 	docker_cluster a

@@ -100,6 +100,7 @@ crashing_task_is_named() {
 	[[ ! -e $BATS_TEST_TMPDIR/podman.ran ]]
 }
 
+# bats test_tags=slow
 @test "Podman: create, scale, why and doctor name a crashing task, and their command shows its log" {
 	need_podman5
 	ENGINE=podman

@@ -144,6 +144,7 @@ answers_on_two_networks() {
 	wait_for answers 8080 both
 }
 
+# bats test_tags=slow
 @test "a Docker task answers on the published port although another overlay has its default route" {
 	with_docker
 	heddle a network create --driver overlay --subnet 10.71.0.0/24 back
@@ -224,6 +225,7 @@ options_reach_every_task() {
 	options_reach_every_task docker
 }
 
+# bats test_tags=slow
 @test "the engine's options reach every task, and survive update --image, with Podman" {
 	with_podman
 	options_reach_every_task podman
@@ -350,6 +352,7 @@ update_advice_works() {
 	done
 }
 
+# bats test_tags=slow
 @test "every command that the refusal of an option advises works, with Docker" {
 	with_docker
 	prepare_project docker

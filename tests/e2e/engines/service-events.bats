@@ -30,6 +30,7 @@ events() { "$TOP_DIR/tests/scenarios/service-events/run" "$@"; }
 	HEDDLE_PUBLIC=1 events attach call-out node-drain node-undrain netd-of-task netd-of-clients replace move power-cycle power-cut
 }
 
+# bats test_tags=slow
 @test "Docker with install --drain: a forced removal refuses no connection" {
 	need_unpacked_docker
 	# Without a drain, one removal refuses only a few.

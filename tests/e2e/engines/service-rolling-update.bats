@@ -258,6 +258,7 @@ force_deploys_moved_tag() {
 	[[ $status -ne 0 && $output == *'not found'* ]]
 }
 
+# bats test_tags=slow
 @test "a task with a fixed address stops before its successor starts" {
 	need_dockerd
 	ENGINE=docker
@@ -268,6 +269,7 @@ force_deploys_moved_tag() {
 	wait_for answers_are two
 }
 
+# bats test_tags=slow
 @test "an update that fails deletes no stopped task, and one that succeeds replaces it" {
 	need_dockerd
 	ENGINE=docker
@@ -365,6 +367,7 @@ scale_holds_new_tasks() {
 }
 has_healthy_task() { service a ps --format '{{.Health}}' shop | grep -qx healthy; }
 
+# bats test_tags=slow
 @test "scale sends no connection to a new task before it listens, and releases it when interrupted, with Docker" {
 	need_dockerd
 	ENGINE=docker
@@ -404,6 +407,7 @@ crash_keeps_old_task() {
 	answers_are one
 }
 
+# bats test_tags=slow
 @test "scaling up keeps a disconnected task, and scaling down removes it first" {
 	need_dockerd
 	ENGINE=docker
@@ -528,6 +532,7 @@ scale_recovers_and_stops_gracefully() {
 	[[ -z $(on_host a ls -A /var/lib/heddle/services) ]]
 }
 
+# bats test_tags=slow
 @test "scale keeps a working command and its directory, recovers from Ctrl-C, and sends SIGTERM, with Docker" {
 	need_dockerd
 	ENGINE=docker
@@ -654,6 +659,7 @@ checks_count() {
 	checks_count
 }
 
+# bats test_tags=slow
 @test "scale leaves a Docker container alone that has the service's label from its image" {
 	need_dockerd
 	ENGINE=docker
@@ -661,6 +667,7 @@ checks_count() {
 	image_label_makes_no_replica
 }
 
+# bats test_tags=slow
 @test "scale leaves a Podman container alone that has the service's label from its image" {
 	need_podman5
 	ENGINE=podman
@@ -668,6 +675,7 @@ checks_count() {
 	image_label_makes_no_replica
 }
 
+# bats test_tags=slow
 @test "a task gets connections only while Podman's health check passes, unless the service opts out" {
 	need_podman5
 	ENGINE=podman

@@ -31,6 +31,7 @@ findings() { heddle a doctor --json | jq -r --arg check "$1" '.[] | select(.chec
 run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$output")"; }
 
 # The test writes the table, with the names that Docker 29 gives it and its chains.
+# bats test_tags=slow
 @test "Docker's nftables backend: its rules, and what the iptables backend has left" {
 	docker_host a
 	docker a network create --subnet 172.30.1.0/24 front
@@ -94,6 +95,7 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 	wait_for connects web 172.30.2.77 80
 }
 
+# bats test_tags=slow
 @test "Docker's bridge is taken apart, and its rules are flushed" {
 	local port pid
 	docker_host a
@@ -118,6 +120,7 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 	says outside :8081 "Docker's rules were flushed"
 }
 
+# bats test_tags=slow
 @test "a network of Docker hides a server, and Docker's default bridge loses its way out" {
 	local bridge
 	on_host a sh -c "echo nameserver $LAN >/etc/resolv.conf"
@@ -165,6 +168,7 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 	wait_for heddle a why store-app-1 web:80
 }
 
+# bats test_tags=slow
 @test "why and doctor name a subnet inside one of Docker's own" {
 	local overlap="(172.20.0.0/24) overlaps a container engine's bridge br-"
 	docker_host a

@@ -521,6 +521,7 @@ one_host_up() {
 	stack_up
 }
 
+# bats test_tags=slow
 @test "the most frequent faults of a Compose stack, and the engines' commands for them" {
 	one_host_up
 	try_faults other_network other_network_by_service podman_on_other_network misspelled_alias stopped forgotten_network \
@@ -547,6 +548,7 @@ one_host_up() {
 	try_faults ufw_before_host_program ufw_before_netd ufw_denies_outgoing
 }
 
+# bats test_tags=slow
 @test "faults between two hosts" {
 	cluster_up
 	try_faults remote_on_other_network unused_overlay_address wireguard_port wireguard_port_there

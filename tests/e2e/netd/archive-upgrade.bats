@@ -31,6 +31,7 @@ upgrade() { on_machine a /opt/release/install; }
 installed_inodes() { on_machine a stat -c %i /usr/local/bin/heddle /usr/local/libexec/heddle/cni/bridge; }
 start_containers() { on_machine a sh -ec 'heddle network create web; for name in one two; do ip netns add $name; heddle attach --network web $name; done'; }
 
+# bats test_tags=slow
 @test "the installation refuses while a container of 2.5.0 runs, and works after its restart; a lost or torn record stops nothing" {
 	local before
 	start_containers
@@ -49,6 +50,7 @@ start_containers() { on_machine a sh -ec 'heddle network create web; for name in
 	upgrade
 }
 
+# bats test_tags=slow
 @test "after a container of 2.5.0 has ended, heddle gc lets the installation pass" {
 	start_containers
 	on_machine a sh -ec 'systemctl stop heddle-repair; sed -i "s/,\"adminChain\":true//" /run/cni/heddle.attached/*; ip -all netns delete'
@@ -71,6 +73,7 @@ start_containers() { on_machine a sh -ec 'heddle network create web; for name in
 	[[ $status -eq 0 && -z $errout ]] || fail 'the next upgrade should be silent'
 }
 
+# bats test_tags=slow
 @test "files in UTF-16 are converted before netd restarts, and keep their mode, their links and a copy" {
 	on_machine a bash -exc '
 		store() { printf "$3" | iconv -f UTF-8 -t "$2" >"$1"; }
@@ -108,6 +111,7 @@ start_containers() { on_machine a sh -ec 'heddle network create web; for name in
 		heddle network inspect own'
 }
 
+# bats test_tags=slow
 @test "a unit that was enabled or required under a former name still runs, and an unused name goes" {
 	on_machine a bash -exc '
 		units=/usr/local/lib/systemd/system

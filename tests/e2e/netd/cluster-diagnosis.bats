@@ -7,6 +7,7 @@
 load ../../lib/base
 
 # These seeds have starting tasks, firewalls on a task's host, listeners on loopback, and a stopped netd.
+# bats test_tags=slow
 @test "why makes no false claim in three random clusters, and its advice does no harm" {
 	run env HEDDLE_PLUGINS="$PLUGINS" "$TOP_DIR/tests/scenarios/diagnosis/run.py" --clusters --seed 23 --seeds 3 --patience 3
 	echo "$output"

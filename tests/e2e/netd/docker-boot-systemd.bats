@@ -93,6 +93,7 @@ filters_transit() { on_machine a nft list table ip heddle_transit >/dev/null 2>&
 	on_machine a docker network create --driver heddle second
 }
 
+# bats test_tags=slow
 @test "doctor notes a watcher that has not returned with Docker, and after its command it does" {
 	local fix
 	watcher_finding() { on_machine a heddle doctor --json | jq -r '.[] | select(.finding | contains("but heddle-docker-sync does not")).fix'; }
@@ -153,6 +154,7 @@ filters_transit() { on_machine a nft list table ip heddle_transit >/dev/null 2>&
 	wait_for eval '! resolver'
 }
 
+# bats test_tags=slow
 @test "the driver, netd, the repair watcher and the map leave no request for a stopping dockerd, and do not start a stopped one" {
 	local pid endpoint url
 	docker_is() { [[ $(on_machine a systemctl show --value -p ActiveState docker.service) == "$1" ]]; }

@@ -190,6 +190,7 @@ footprint() {
 }
 
 # A macvlan network publishes no ports, and cannot be internal.
+# bats test_tags=slow
 @test "host footprint of the macvlan driver" {
 	footprint macvlan plain ipv6
 }
@@ -198,12 +199,14 @@ footprint() {
 	footprint overlay plain ports 'ipv6 ports' 'ipv6 internal'
 }
 
+# bats test_tags=slow
 @test "host footprint of the Docker driver" {
 	need_dockerd
 	[[ $(dockerd --version) == 'Docker version 28.'* ]] || skip "the list has the rules and processes of Docker 28"
 	footprint docker 'ipv6 ports' internal
 }
 
+# bats test_tags=slow
 @test "host footprint of the Podman driver" {
 	need_podman5
 	footprint podman 'ipv6 ports' internal

@@ -277,6 +277,7 @@ unsaid() { [[ $(on_host "$1" sh -c 'cat /run/heddle/names/*/web' | grep -c ' hel
 # has_line KEY: how the key of a line of the page begins
 has_line() { [[ $(js "return [...document.querySelectorAll('path[data-key]')].some(p => p.dataset.key.replace(/ +[|]/g, '|').startsWith('$1'))") == true ]]; }
 
+# bats test_tags=slow
 @test "heddle map shows a service, its client and its tasks" {
 	need_browser
 	service_start a b

@@ -138,6 +138,7 @@ ports_and_guard_return() {
 	ports_and_guard_return
 }
 
+# bats test_tags=slow
 @test "routes: hostPorts, NetworkPolicies and the guard of 127.0.0.1 return after a flush" {
 	nodes_start routes a
 	ports_and_guard_return
@@ -203,6 +204,7 @@ ports_and_guard_return() {
 	not at thief ping -q -c 1 -W 1 10.244.1.1
 }
 
+# bats test_tags=slow
 @test "the agent restores the other pods while an ADD waits for it, and that pod afterwards" {
 	local add
 	nodes_start routes a
@@ -221,6 +223,7 @@ ports_and_guard_return() {
 	not can_forge late
 }
 
+# bats test_tags=slow
 @test "the agent restores nothing for a pod whose DEL runs or has begun, or whose veth is gone" {
 	local n dels=()
 	nodes_start routes a
@@ -249,6 +252,7 @@ ports_and_guard_return() {
 	has_no_rules_of leaving
 }
 
+# bats test_tags=slow
 @test "the agent and the repair watcher restore a node together" {
 	local n
 	nodes_start routes a
@@ -289,6 +293,7 @@ ports_and_guard_return() {
 	connects lan 203.0.113.1 8080
 }
 
+# bats test_tags=slow
 @test "HeddleReady names a pod of an earlier release once it has lost its rules, until it is deleted" {
 	nodes_start routes a
 	pod_start web a 8080
@@ -400,6 +405,7 @@ ports_and_guard_return() {
 	wait_for connects lan "$(host_ip a)" 30080
 }
 
+# bats test_tags=slow
 @test "pods keep working when FORWARD begins to drop, and its explicit rules decide first" {
 	local rule='-A FORWARD -m mark --mark 0x2000000/0x2000000 -j ACCEPT'
 	rules_are() { [[ $(on_host a "$1" -S FORWARD | tail -n +2) == "$(printf '%s\n' "${@:2}")" ]]; }

@@ -72,6 +72,7 @@ pods_survive_gc() {
 	pods_survive_gc
 }
 
+# bats test_tags=slow
 @test "a mesh's entries stay through the agent's repair, its restart, a reboot, an upgrade and a change of mode" {
 	local kept='[.plugins[1:][].type] == ["istio-cni", "tuning"] and .plugins[1].level == "info" and .disableCheck' written
 	node_start overlay
@@ -102,6 +103,7 @@ pods_survive_gc() {
 	list_has "$kept"' and .disableGC and .plugins[0].type == "heddle-bridge"'
 }
 
+# bats test_tags=slow
 @test "behind another network's file only heddle's readiness fails, and behind Multus or a copy of the conflist nothing does" {
 	local first=$CONF_DIR/10-flannel.conflist filter
 	put_first() { on_host a sh -ec 'jq "$1" "$2" >"$3.new"; mv "$3.new" "$3"' sh "$1" "$LIST" "$first"; }

@@ -135,6 +135,7 @@ traced() {
 	wait_for on_host a ip netns exec web ping -c 1 -W 1 "$(host_ip b)"
 }
 
+# bats test_tags=slow
 @test "a node says why it is not ready, and the advice for an earlier pod network's bridge makes it ready" {
 	local log=$BATS_TEST_TMPDIR/a-agent.log
 	says() { [[ $(condition a) == "False: the bridge bridge is left over"*"$1"* ]] && grep -qF "$1" "$log"; }
@@ -196,6 +197,7 @@ traced() {
 	pod ADD a one >/dev/null
 }
 
+# bats test_tags=slow
 @test "a copy of a node's disk says so, and joins once it is emptied" {
 	api_node a; api_node b; api_node c
 	agent_start a b
@@ -224,6 +226,7 @@ traced() {
 	wait_for host_reaches b "$(container_address a one 4)"
 }
 
+# bats test_tags=slow
 @test "a reinstalled node reclaims its name while another is down, and a node is forgotten when its Node is deleted" {
 	api_node a; api_node b; api_node c
 	agent_start a b c
@@ -254,6 +257,7 @@ traced() {
 	wait_for all_see_all a b || { netd_ask a node.list; tail -n 20 "$BATS_TEST_TMPDIR/a-agent.log"; return 1; } >&2
 }
 
+# bats test_tags=slow
 @test "a forgotten node that returns joins again by itself, once its pods with old addresses are gone" {
 	local old
 	api_node a; api_node b
@@ -283,6 +287,7 @@ traced() {
 	wait_for host_reaches a "$(container_address b new 4)"
 }
 
+# bats test_tags=slow
 @test "more deleted nodes than netd forgets at once are all forgotten" {
 	local name lost=(n{1..9})
 	api_node a
@@ -306,6 +311,7 @@ traced() {
 	wait_for all_see_all a
 }
 
+# bats test_tags=slow
 @test "a deleted or corrupt Secret is rewritten, and no node is forgotten or leaves" {
 	api_node a; api_node b
 	agent_start a b
@@ -333,6 +339,7 @@ traced() {
 	! grep -h 'leaves' "$BATS_TEST_TMPDIR"/{a,b}-agent.log || false
 }
 
+# bats test_tags=slow
 @test "the nodes follow a new cluster, and give no pod an address of the former one" {
 	local name
 	api_node a; api_node b
@@ -675,6 +682,7 @@ readyz_says() { on_host a curl -s -m 60 http://127.0.0.1:4795/readyz | grep -qF 
 	not fault GET early
 }
 
+# bats test_tags=slow
 @test "NetworkUnavailable is cleared again after another program has set it, and the log has its reason" {
 	routed_start
 	wait_for network_is a False
@@ -790,6 +798,7 @@ readyz_says() { on_host a curl -s -m 60 http://127.0.0.1:4795/readyz | grep -qF 
 	setpriv --bounding-set="$(bounding_set "${lines[2]}")" touch "$root/conf/10-heddle.conflist"
 }
 
+# bats test_tags=slow
 @test "the image has the chosen name in the archive and in the manifest, and a name with a tag is refused" {
 	local out=$BATS_TEST_TMPDIR/dist version
 	version=$(<"$TOP_DIR/VERSION")

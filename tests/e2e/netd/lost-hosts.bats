@@ -28,6 +28,7 @@ forwards() {
 	was_forwarded "$1"
 }
 
+# bats test_tags=slow
 @test "a dead host's names are answered here while the upstream server is silent, and stay gone when it returns" {
 	cluster_start a b
 	gateway_answers a b
@@ -126,6 +127,7 @@ forwards() {
 	wait_for says 'the service db has no task' a why app db:80
 }
 
+# bats test_tags=slow
 @test "a service prefers the tasks that this host can reach, also after a restart of netd" {
 	is_unreachable() { netd_ask a tunnel.list | jq_true '.tunnels[] | select(.name == "c").unreachable' >/dev/null; }
 	prefers_near() {

@@ -238,6 +238,7 @@ session_is() { on_host a nft list counter inet shut "$1_$2" | grep -q 'packets [
 has_moved() { [[ -n $(on_host "$1" ip -6 route show dev heddle-wg1 proto 104) ]]; }
 new_mtu_is_repaired() { on_host a ip -j link show heddle-wg1 | jq_true '.[0].mtu > 1280' >/dev/null; }
 
+# bats test_tags=slow
 @test "when both hosts rotate, packets do not go back to a key that the peer is about to delete" {
 	cluster_start a b
 	secret_everywhere a b
@@ -275,6 +276,7 @@ new_mtu_is_repaired() { on_host a ip -j link show heddle-wg1 | jq_true '.[0].mtu
 replies_exceed() { (($(grep -c icmp_seq= "$BATS_TEST_TMPDIR/ping") > $1)); }
 has_moved_or_finished() { has_moved "$1" || tunnels_are "$1" heddle-wg1; }
 
+# bats test_tags=slow
 @test "an old interface that only sends is not deleted in the step that moves its traffic" {
 	cluster_start a b
 	secret_everywhere a b
@@ -317,6 +319,7 @@ key_copy() {
 	fi
 }
 
+# bats test_tags=slow
 @test "a node that advertises another node's key does not hold up a rotation" {
 	cluster_start a b c
 	secret_everywhere a b c
@@ -337,6 +340,7 @@ has_failed() { netd_counted "$1" heddle_netd_encrypted_failures_total 1; }
 # key_is_new HOST INTERFACE: whether its key was created within the last minute
 key_is_new() { on_host "$1" ip -j link show "$2" | jq_true '.[0].ifalias | split(" ")[2] | tonumber | now - . | fabs < 60' >/dev/null; }
 
+# bats test_tags=slow
 @test "peers learn a new key despite failures, offline hosts and a clock that ran ahead" {
 	local tracer call=recvfrom
 	cluster_start a b c

@@ -59,6 +59,7 @@ flood_lost_nothing() {
 	flood_lost_nothing
 }
 
+# bats test_tags=slow
 @test "a flood ping loses nothing while both ends consider each other dead" {
 	cluster_start a b c
 	network_create a warp
@@ -240,6 +241,7 @@ try_on_all() {
 	all_is_well warp a b c
 }
 
+# bats test_tags=slow
 @test "the cluster recovers from a one-way partition" {
 	warp_with_one_each a b c
 	wire_bad 'iifname "c-eth0" drop'
@@ -267,6 +269,7 @@ try_on_all() {
 	all_is_well warp a b c
 }
 
+# bats test_tags=slow
 @test "a host's address changes while its containers are running" {
 	warp_with_one_each a b c
 	on_host b ip address delete "$(host_ip b)/24" dev eth0
@@ -304,6 +307,7 @@ start_without_address() {
 	wait_for cni_adds "$1" warp c1
 }
 
+# bats test_tags=slow
 @test "a host starts containers before its address comes, and a late clone displaces nobody" {
 	local was
 	ls /usr/lib/*/faketime/libfaketime.so.1 || skip "no libfaketime"
@@ -332,6 +336,7 @@ start_without_address() {
 	all_is_well warp a b
 }
 
+# bats test_tags=slow
 @test "the cluster tolerates clock jumps of years in both directions" {
 	ls /usr/lib/*/faketime/libfaketime.so.1 || skip "no libfaketime"
 	warp_with_one_each a b c
@@ -354,6 +359,7 @@ start_without_address() {
 	all_is_well warp a b c
 }
 
+# bats test_tags=slow
 @test "a full disk fails ADD, running containers keep working, and freeing space is enough to recover" {
 	warp_with_one_each a b
 	on_host b mount -o remount,size=8m /var/lib
@@ -445,6 +451,7 @@ kill_points() {
 	all_is_well warp a b
 }
 
+# bats test_tags=slow
 @test "netd recovers from a kill in every write of ADD and DEL" {
 	warp_with_one_each a b
 	kill_points 12
@@ -484,6 +491,7 @@ request() {
 	printf '{"id": %d, "method": "%s", "params": {"network": "warp", "owner": "warp", "container": "%s-a", "ifname": "eth0"}}\n' "$@"
 }
 
+# bats test_tags=slow
 @test "parallel ADDs share a flush; if it fails, they all fail and leave nothing behind" {
 	local commits name result
 	warp_with_one_each a
@@ -538,6 +546,7 @@ request() {
 }
 
 # The host is alone, so no peer can return what its disk lacks.  All containers stay until the check at the end.
+# bats test_tags=slow
 @test "no address is assigned twice if netd is killed at any step of parallel ADDs" {
 	local call n pid
 	warp_with_one_each a
@@ -592,6 +601,7 @@ service_or_not() { netd_ask "$1" service.create "{\"name\": \"$2\", \"network\":
 
 has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 
+# bats test_tags=slow
 @test "a host that boots from an old disk while another is off gets addresses from peers, without duplicates" {
 	warp_with_one_each a b c
 	disk_save b "$BATS_TEST_TMPDIR/backup"
@@ -614,6 +624,7 @@ has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 	all_is_well warp a b c
 }
 
+# bats test_tags=slow
 @test "after a full outage, nodes do not wait for one that had left, and a lost one can be forgotten" {
 	local host lost
 	warp_with_one_each a b
@@ -652,6 +663,7 @@ has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 	all_is_well warp a b c
 }
 
+# bats test_tags=slow
 @test "with one of two hosts off, the other resumes after a reboot as soon as its gateway responds" {
 	local n
 	warp_with_one_each a b
@@ -741,6 +753,7 @@ with_heddle_on_path() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}
 	will_reach b c1 "$(container_address a c1 4)"
 }
 
+# bats test_tags=slow
 @test "a forgotten host boots behind a switch port that is blocked for a minute" {
 	local n old opens
 	cluster_start a b c
@@ -768,6 +781,7 @@ with_heddle_on_path() { on_host "$1" env CNI_PATH="$PLUGINS" PATH="${PLUGINS%/*}
 	all_is_well warp a b
 }
 
+# bats test_tags=slow
 @test "the cluster recovers from total power failures, with one host lost and with staggered returns" {
 	local host
 	warp_with_one_each a b c d
@@ -871,6 +885,7 @@ unknown_are() { [[ $(netd_metric "$1" heddle_netd_endpoints_unknown) == "$2" ]];
 	none_twice a b
 }
 
+# bats test_tags=slow
 @test "a host starts from a disk copy that predates its latest address assignments" {
 	warp_with_one_each a b c
 	netd_stop b

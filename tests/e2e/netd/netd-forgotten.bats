@@ -117,6 +117,7 @@ type_recipe() {
 	will_reach a three "$one"
 }
 
+# bats test_tags=slow
 @test "two forgotten hosts that reach each other stay out, and so does the old disk of a host that has left" {
 	local host
 	cluster_start a b c d
@@ -142,6 +143,7 @@ type_recipe() {
 	not log_has a "split brain"
 }
 
+# bats test_tags=slow
 @test "a member that has missed a rotation and a join does not lock the new host out" {
 	cluster_start a b
 	netd_stop b
@@ -158,6 +160,7 @@ type_recipe() {
 	settle a b c
 }
 
+# bats test_tags=slow
 @test "a rotation locks a host out although its removal waits for a node that is off" {
 	cluster_start a b c
 	host_off b
@@ -178,6 +181,7 @@ type_recipe() {
 	settle a b c
 }
 
+# bats test_tags=slow
 @test "a replacement gets the name while the forget waits for a node that is off, and the old host may return" {
 	local old new
 	cluster_start a b c
@@ -220,6 +224,7 @@ type_recipe() {
 	will_reach new three "$(container_address a one 4)"
 }
 
+# bats test_tags=slow
 @test "in a cluster with a tunnel, a forgotten founder says that it is locked out, and is no split brain" {
 	host_start a
 	host_start b

@@ -73,6 +73,7 @@ firewalld_forward() {
 		chain filter_FORWARD { type filter hook forward priority filter + 10; $1; }; }"
 }
 
+# bats test_tags=slow
 @test "firewalld's settings are named, and its zones only for a rule that they can change" {
 	firewalld_forward 'ct status dnat jump filter_FORWARD_dnat' 'chain filter_FORWARD_dnat { reject with icmpx admin-prohibited; }'
 	why_says 10.99.0.1 '*StrictForwardPorts=yes*opens all published ports*'

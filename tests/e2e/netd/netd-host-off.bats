@@ -147,6 +147,7 @@ work_without_each() {
 	wait_for heddle b attach --network web c1
 }
 
+# bats test_tags=slow
 @test "a drained node takes no share, a drain gives one to a node in service, and an unused share does not delay a forget" {
 	cluster_start a b c
 	heddle b node drain

@@ -181,6 +181,7 @@ doctor_names_both() { doctor "$1" | grep -E 'copy of (its|the) disk' | grep -F 1
 	done
 }
 
+# bats test_tags=slow
 @test "a disk clone that starts while the original is suspended yields when the original resumes" {
 	local was host
 	cluster_start a b

@@ -213,6 +213,7 @@ stop_by_fix() {
 	doctor_is_silent_of a 'has UDP port 4789'
 }
 
+# bats test_tags=slow
 @test "doctor on both hosts reports a process that bound the VXLAN port before netd, until it exits" {
 	cluster_start a b
 	network_create a web
@@ -259,6 +260,7 @@ has_no_connection() { [[ -z $(on_host "$1" ss -Htn state established) ]]; }
 	wait_for all_see_all a b
 }
 
+# bats test_tags=slow
 @test "a host that moves after its seed has answered sends the seed its new address" {
 	host_start a b
 	together a b

@@ -246,6 +246,7 @@ is_cut_off() {
 	[[ -n $mac && $(on_host "$1" bridge fdb show) != *"$mac"* ]]
 }
 
+# bats test_tags=slow
 @test "addresses that two nodes claim stay frozen until their owner settles them" {
 	local host owner loser free
 	cluster_start a b c
@@ -406,6 +407,7 @@ vanished_are() { netd_counted "$1" heddle_netd_endpoints_vanished_total "$2"; }
 	wait_for heddle a network rm blau
 }
 
+# bats test_tags=slow
 @test "the addresses of a vanished container are free after a minute" {
 	cluster_start a b
 	heddle a network create --scope swarm --subnet 10.77.0.0/24 blau
@@ -439,6 +441,7 @@ forget_both() {
 	wait $!
 }
 
+# bats test_tags=slow
 @test "two halves that forgot each other are named on both sides, and the commands join them" {
 	local host
 	cluster_start a b c d

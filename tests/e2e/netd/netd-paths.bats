@@ -107,6 +107,7 @@ why() {
 	[[ $(heddle b why cb "$SERVER:80") != *'packets to c'* ]]
 }
 
+# bats test_tags=slow
 @test "a public host's firewall accepts only established traffic: the rule is named, and the fix opens the port" {
 	needs_mixed_endpoints
 	homes_start fully-random
@@ -123,6 +124,7 @@ why() {
 	wait_for content d
 }
 
+# bats test_tags=slow
 @test "a host whose own firewall drops UDP: the rule is named, and the command lets WireGuard through" {
 	homes_start
 	wait_for is_direct b c
@@ -161,6 +163,7 @@ why() {
 	wait_for content b
 }
 
+# bats test_tags=slow
 @test "a router that drops UDP is blamed when no rule on the host drops it" {
 	homes_start
 	wait_for is_direct b c

@@ -40,6 +40,7 @@ begins() {
 	fails_with "these do not answer" heddle "$1" node forget --force --wait 1 "$2"
 }
 
+# bats test_tags=slow
 @test "lost hosts that had begun to forget each other can be forgotten" {
 	cluster_start a b c d
 	key_share b a

@@ -57,6 +57,7 @@ is_public_with() {
 wireguard_of() { on_host "$1" ip -j link show heddle-wg-all | jq '.[0].ifindex'; }
 told() { netd_log "$1" | grep -q "$2"; }
 
+# bats test_tags=slow
 @test "a cloud server behind 1:1 NAT and a firewall connects to hosts whose routers drop UDP or WireGuard" {
 	local host index program
 	needs_mixed_endpoints
@@ -106,6 +107,7 @@ told() { netd_log "$1" | grep -q "$2"; }
 
 is_seen_at() { netd_ask "$1" path.list | jq_true --arg at "$2:" 'any(.self.seen[]; startswith($at))' >/dev/null; }
 
+# bats test_tags=slow
 @test "a public server relays for the others although one host reaches it through a VPN with NAT" {
 	needs_mixed_endpoints
 	host_start a
@@ -157,6 +159,7 @@ point_name_at() {
 # boots N: the captured hellos have N boot IDs; the first 8 bytes of each mimic WireGuard
 boots() { (($(sed -n 's/^0[124]00000068656568\(.\{32\}\).*/\1/p' "$BATS_TEST_TMPDIR/caught" | sort -u | wc -l) == $1)); }
 
+# bats test_tags=slow
 @test "an IPv6-only home host is not public, and hosts without a common address family get an error" {
 	host_start a r1
 	on_host r1 sh -ec '
@@ -185,6 +188,7 @@ boots() { (($(sed -n 's/^0[124]00000068656568\(.\{32\}\).*/\1/p' "$BATS_TEST_TMP
 	assert_connected a b c
 }
 
+# bats test_tags=slow
 @test "a DNS name among the seeds finds the only public host after its address changes" {
 	host_start a
 	router_start r1 192.168.1
@@ -265,6 +269,7 @@ line_narrow() {
 # leaves_to HOST OTHER ADDRESS
 leaves_to() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg at "$3:51840" '.nodes[] | select(.name == $n).outside == $at' >/dev/null; }
 
+# bats test_tags=slow
 @test "paths work with NAT, a PMTU black hole, another VPN, and hosts without UDP at different servers" {
 	local host pair
 	needs_mixed_endpoints
@@ -312,6 +317,7 @@ leaves_to() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg at "$3:51840"
 has_mtu() { [[ $(in_container "$1" "$2" cat /sys/class/net/eth0/mtu) == "$3" ]]; }
 is_cut() { on_host "$1" ip -6 route | grep -q 'heddle-wg-all .* mtu 1280'; }
 
+# bats test_tags=slow
 @test "a reduced path MTU behind a relay is detected" {
 	needs_mixed_endpoints
 	homes_start fully-random
@@ -337,6 +343,7 @@ is_cut() { on_host "$1" ip -6 route | grep -q 'heddle-wg-all .* mtu 1280'; }
 	assert_connected a b c
 }
 
+# bats test_tags=slow
 @test "an admitted node joins when its port is opened minutes later" {
 	host_start a b c
 	netd_run a init --tunnel
@@ -369,6 +376,7 @@ paths_are() {
 	done
 }
 
+# bats test_tags=slow
 @test "ten router types: each pair gets the best path that it allows" {
 	# a: reachable by all; b: only by peers that it has sent to; c: likewise, with a different port per peer; d: no UDP
 	declare -A kinds=([none]=a [translated]=a [forwarded]=a [kept]=b [changed]=b [short]=b [carried]=b [random]=c [carrier]=c [mute]=d)

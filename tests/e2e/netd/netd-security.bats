@@ -334,6 +334,7 @@ rotate() {
 	wait_for all_see_all a b
 }
 
+# bats test_tags=slow
 @test "a node that missed a rotation gets the keys by its identity" {
 	cluster_start a b c
 	netd_stop c

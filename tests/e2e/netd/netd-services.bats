@@ -269,6 +269,7 @@ answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | j
 	wait_for ifb_follows
 }
 
+# bats test_tags=slow
 @test "a task in two networks replies for each published port through the ingress network" {
 	local at port
 	services_start a b
@@ -319,6 +320,7 @@ answers_went_back() { in_container b "$1" nft -j list chain inet ways answer | j
 	wait_for at_b
 }
 
+# bats test_tags=slow
 @test "where the path to other hosts cannot be made, VIPs are served, and doctor has the fix" {
 	services_start a b
 	client_add

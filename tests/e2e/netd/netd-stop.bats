@@ -131,6 +131,7 @@ containerd_up() {
 }
 cri() { on_host "$1" "$PY_DIR/cri.py" /run/containerd.sock "${@:2}"; }
 
+# bats test_tags=slow
 @test "stopping and restarting a pod's container loses no request under continuous load" {
 	command -v containerd >/dev/null || skip "containerd is not installed"
 	service_up

@@ -72,6 +72,7 @@ both_kinds() {
 	done
 }
 
+# bats test_tags=slow
 @test "plain and encrypted networks each have their own verdict, also after a restart of netd" {
 	local route='route "10.99.0.0/24 dev eth0"'
 	cluster_start a b
@@ -103,6 +104,7 @@ both_kinds() {
 	wait_for prints '' avoided vault
 }
 
+# bats test_tags=slow
 @test "a way without probes is dead if the node is cut off, but not if only WireGuard is blocked" {
 	local host
 	cluster_start a b c

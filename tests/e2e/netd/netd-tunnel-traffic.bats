@@ -17,6 +17,7 @@ teardown() { crowd_stop; hosts_teardown; }
 # path_is HOST OTHER PATH
 path_is() { netd_ask "$1" path.list | jq_true --arg n "$2" --arg p "$3" '.nodes[] | select(.name == $n).path == $p' >/dev/null; }
 
+# bats test_tags=slow
 @test "full-size packets and bulk transfers work on each path type, also with an uplink MTU below 1500" {
 	local host pair
 	head -c 8M /dev/urandom >"$BATS_TEST_TMPDIR/much"
@@ -103,6 +104,7 @@ served_by_c() {
 	[[ $(asks world - "$(host_ip "$1")" 8080) == *"$(host_ip world)"* ]]
 }
 
+# bats test_tags=slow
 @test "DNS, a published service and an encrypted network work over TCP, also after the TCP peer dies" {
 	local host called next=a
 	host_start a d world

@@ -93,6 +93,7 @@ all_ping() {
 	done
 }
 
+# bats test_tags=slow
 @test "hosts reconnect after their addresses change" {
 	local host
 	homes_start
@@ -128,6 +129,7 @@ all_ping() {
 	all_ping
 }
 
+# bats test_tags=slow
 @test "after a total power failure, one unchanged address is enough to reconnect" {
 	local host
 	homes_start
@@ -173,6 +175,7 @@ has_come() { on_host "$1" nft list chain ip6 t in | grep -q 'packets [1-9]'; }
 	[[ $status -ne 0 ]]
 }
 
+# bats test_tags=slow
 @test "another relay takes over when one dies, and none is used once a direct path opens" {
 	local host
 	needs_mixed_endpoints
@@ -249,6 +252,7 @@ paths_are() {
 		$(netd_metric "$1" 'heddle_netd_paths{kind="relay"}') -eq $3 ]]
 }
 
+# bats test_tags=slow
 @test "a member with relay = false does not relay, and a host behind NAT does not relay for its neighbours" {
 	host_start a d
 	router_start r1 192.168.1
@@ -307,6 +311,7 @@ tunnel_forwarding_is() {
 
 knows_other_half() { netd_ask "$1" status | jq_true --arg n "$2" '.cluster.other_half[] | select(.name == $n)' >/dev/null; }
 
+# bats test_tags=slow
 @test "two partitions that forgot each other are reported on both sides, and one can join the other" {
 	local host
 	homes_start

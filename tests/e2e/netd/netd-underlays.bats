@@ -83,10 +83,12 @@ teardown() { hosts_teardown; }
 	scenario dhcp-new-lease-alone
 }
 
+# bats test_tags=slow
 @test "VIPs and published ports carry large transfers after the hosts have learned a smaller path MTU" {
 	scenario mtu-narrow-path
 }
 
+# bats test_tags=slow
 @test "a tiny path MTU to one node limits only the datagrams for its tasks, and doctor shows it" {
 	scenario mtu-tiny-other-path
 }
@@ -106,6 +108,7 @@ teardown() { hosts_teardown; }
 	scenario fabric-host-off
 }
 
+# bats test_tags=slow
 @test "a host that is off lowers no MTU after a restart of netd, although the default route takes the same interface" {
 	scenario mtu-host-off
 }

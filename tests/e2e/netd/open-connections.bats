@@ -54,6 +54,7 @@ print_state() {
 }
 state_is() { diff <(echo "$1") <(print_state); }
 
+# bats test_tags=slow
 @test "no kind of probe changes a route, its exceptions or an open connection" {
 	local before question b status
 	b=$(host_ip b)

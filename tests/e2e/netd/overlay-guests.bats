@@ -183,6 +183,7 @@ restart_netd_with() {
 	[[ $(count_answers vm 80 "${DB[@]}") == 2 && $(count_answers vm 81 "${DB[@]}") == 0 ]]
 }
 
+# bats test_tags=slow
 @test "Docker: a proxy on the default bridge gets in by joining the overlay, or by the rule that why suggests" {
 	need_dockerd
 	start_hosts
@@ -201,6 +202,7 @@ restart_netd_with() {
 	heddle a why proxy "${DB[0]}:80"
 }
 
+# bats test_tags=slow
 @test "unguarded opens the overlay at a restart of netd, and masquerade = false only its UDP ports" {
 	start_hosts
 	bridged_guest_start vm virbr0 12

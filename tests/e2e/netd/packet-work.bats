@@ -43,6 +43,7 @@ is_within() {
 	is_within 'one host | published port' 3 6 3    21 117 45
 }
 
+# bats test_tags=slow
 @test "the work for an overlay's packets is bounded, also beside a published service" {
 	count_work '^(overlay|service)'
 	is_within 'overlay | overlay'                  20 43 16     114 384 151
@@ -57,6 +58,7 @@ is_within() {
 	is_within 'beside a foreign VXLAN | foreign VXLAN' 20 86 45    124 714 315
 }
 
+# bats test_tags=slow
 @test "50 ingress lists cost the loopback's packets no more than one" {
 	local one fifty
 	count_work 'ingress list'

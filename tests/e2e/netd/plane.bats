@@ -810,6 +810,7 @@ device_settings() {
 	done
 }
 
+# bats test_tags=slow
 @test "plane: after a kill at any request, the next data plane completes the bridge and the VXLAN device" {
 	local expected request was_complete=
 	plane_hosts_add a

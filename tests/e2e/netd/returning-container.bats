@@ -93,6 +93,7 @@ restarts_are_reached() {
 	[[ $(quarantined a) == '0 0' ]]
 }
 
+# bats test_tags=slow
 @test "a restarted task has its former addresses, at which both hosts reach it" {
 	cluster_start a b
 	restarts_are_reached

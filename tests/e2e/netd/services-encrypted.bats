@@ -356,6 +356,7 @@ publish_vault() {
 	wire_is_clean last
 }
 
+# bats test_tags=slow
 @test "a hop stays healthy although a bridge firewall drops the probes" {
 	# drops_probes COUNT: b sends one every five seconds, and a hop is dead after 17.5
 	drops_probes() { (($(on_host a nft -j list counter bridge wall probes | jq '.nftables[1].counter.packets') >= $1)); }
@@ -374,6 +375,7 @@ publish_vault() {
 	wire_is_clean last
 }
 
+# bats test_tags=slow
 @test "a VIP and a published port each avoid a task only if their own way is dead" {
 	local host vip port=127.0.0.1/8080
 	is_dead_way() { netd_ask a tunnel.list | jq_true --arg way "$1" '[.tunnels[].ways[] | select(.unreachable).way] == [$way]'; }

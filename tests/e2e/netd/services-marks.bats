@@ -100,6 +100,7 @@ forged_is_dropped() {
 	wait_for 30 has_no_rules
 }
 
+# bats test_tags=slow
 @test "the mesh works beside rules in mangle that restore, save or set the mark" {
 	lab_of_mesh
 	filter_at 10

@@ -277,6 +277,7 @@ guest_add() {
 	wait_for 30 is_up guest eth0
 }
 
+# bats test_tags=slow
 @test "mesh: masqueraded guests of another program reach every task" {
 	local on at proto
 	lab_of_ports
@@ -292,6 +293,7 @@ guest_add() {
 	done
 }
 
+# bats test_tags=slow
 @test "mesh: third-party policy rules and rp_filter do not divert its packets, and its deleted rule is restored" {
 	local h
 	lab_of_ports
@@ -369,6 +371,7 @@ has_rule() { [[ $(in_ns "$1" ip "$2" rule show table 1045104) == *'proto 105'* ]
 	forwards b '2 2'
 }
 
+# bats test_tags=slow
 @test "mesh: a UDP flow that started before its port had a backend is served as soon as there is one" {
 	plane_hosts_add a b
 	plane_network_up

@@ -185,6 +185,7 @@ is_reloaded_in_time() {
 	still_work stays
 }
 
+# bats test_tags=slow
 @test "a dead host's connections stay until it returns without the task, or is forgotten" {
 	start b d e
 	connected b stopped

@@ -18,6 +18,7 @@ vip_is() { [[ $(vip "$1" hello) == "$2" ]]; }
 conflicts() { heddle "$1" service inspect "$2" | jq -r '.[0].Conflicts[]' | sort; }
 conflicts_are() { [[ $(conflicts "$1" "$2") == "$3" ]]; }
 
+# bats test_tags=slow
 @test "if two partitions create the same service or port, the older wins, and the other takes over on its removal" {
 	services_start a b
 	local older younger at lost began host
@@ -139,6 +140,7 @@ create_two() {
 }
 is_listed_nowhere() { [[ -z $(heddle a service ls -q)$(heddle b service ls -q) ]]; }
 
+# bats test_tags=slow
 @test "a service removed while a host is displaced by its clone is removed on that host, too" {
 	services_start a b d e
 	heddle a service create --network web -p 8080:80 hello

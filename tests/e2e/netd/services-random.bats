@@ -198,6 +198,7 @@ one_seed() {
 	((!failed))
 }
 
+# bats test_tags=slow
 @test "a service reaches its live tasks after random events on its hosts" {
 	local host seed=${SEED:-1} seeds=1 events=${EVENTS:-4} failed=0 said='' event
 	[[ -z ${HEDDLE_FULL:-} ]] || seeds=${SEEDS:-5} events=${EVENTS:-40}

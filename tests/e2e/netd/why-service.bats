@@ -49,6 +49,7 @@ start_service() {
 	settle a b
 }
 
+# bats test_tags=slow
 @test "why follows the task that gets the probe, so it blames only the one that is broken" {
 	start_service
 	# As many chains as an engine adds, and more: their trace events must all be read.
@@ -269,6 +270,7 @@ pc_connects() { on_host pc socat -u /dev/null "TCP:$(host_ip a):8080,connect-tim
 	[[ $(heddle a doctor) == *'the check netd could not run completely'* ]]
 }
 
+# bats test_tags=slow
 @test "why finds no fault in a healthy service on a Docker host" {
 	need_dockerd
 	start_service

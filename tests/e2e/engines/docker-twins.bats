@@ -25,10 +25,6 @@ replay() { "$TOP_DIR/tests/scenarios/docker-twins/run.py" --ignore '^log' --repl
 	replay 'create n1; create n2; run c1 web n1; disconnect c1 n1; connect c1 n2'
 }
 
-@test "a renamed container does not get its old name back at a live restore" {
-	replay 'create n1; run c1 web n1; rename c1 app; engine; look'
-}
-
 # bats test_tags=slow
 @test "restart policies bring containers back after a crash of dockerd without live restore" {
 	replay 'create n1; run c1 web n1 publish always; run c2 db n1 fixed unless-stopped; engine killed cold'

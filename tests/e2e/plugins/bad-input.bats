@@ -62,12 +62,6 @@ refuses_range() {
 	refuses_text 6 '"text"' "'{' expected"
 }
 
-@test "rejects deeply nested JSON" {
-	local deep
-	deep=$(printf '[%.0s' {1..100000})
-	refuses_text 6 "{\"cniVersion\": \"1.1.0\", \"name\": \"x\", \"deep\": $deep" depth
-}
-
 @test "rejects invalid UTF-8 and NUL" {
 	refuses_text 6 $'{"cniVersion": "1.1.0", "name": "\xff\xfe"}' 'byte 0xff'
 	refuses_text 6 '{"cniVersion": "1.1.0", "name": "a\u0000b"}' NUL

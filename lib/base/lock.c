@@ -103,6 +103,14 @@ int lock_acquire_shared(int *fd, const char *name, int wait_ms)
 	return acquire_named_lock(*fd, name, F_RDLCK, wait_ms);
 }
 
+bool lock_is_held(const char *name)
+{
+	struct flock lock = { .l_type = F_WRLCK, .l_start = get_lock_offset(name), .l_len = 1 };
+	AUTO_FD int fd = open_lock_file();
+
+	return fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
 bool lock_file_was_unlinked(int fd)
 {
 	struct stat st;

@@ -32,6 +32,9 @@ int lock_acquire(const char *name, int wait_ms);
  */
 int lock_acquire_shared(int *fd, const char *name, int wait_ms);
 
+/* Whether any descriptor holds the lock, exclusive or shared.  This takes no lock, which another probe would see. */
+bool lock_is_held(const char *name);
+
 /*
  * Whether the file of a held lock has been unlinked.  Other processes can then acquire the same
  * lock in a new file, so the holder must reacquire it.

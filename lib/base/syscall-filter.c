@@ -176,7 +176,7 @@ static const struct syscall_rule rules[] = {
 	/* Not F_SETOWN, which sends signals to other processes. */
 	COMMAND(fcntl_native, F_GETFD), COMMAND(fcntl_native, F_SETFD),
 	COMMAND(fcntl_native, F_GETFL), COMMAND(fcntl_native, F_SETFL),
-	COMMAND(fcntl_native, F_OFD_SETLK),
+	COMMAND(fcntl_native, F_OFD_SETLK), COMMAND(fcntl_native, F_OFD_GETLK),
 
 	CALL(ALWAYS, brk), CALL(ALWAYS, munmap), CALL(ALWAYS, mremap), CALL(ALWAYS, madvise),
 	CALL_WITHOUT(ALWAYS, mmap_native, 2, PROT_EXEC), CALL_WITHOUT(ALWAYS, mprotect, 2, PROT_EXEC),

@@ -48,7 +48,7 @@ static inline bool json_flag(const json_t *object, const char *key)
  * Loops that declare their variables, and borrow the values.  @array and @object are evaluated in each
  * round.  The outer loop runs once, so break and continue work as usual.
  */
-#define JSON_EACH(item, array) JSON_EACH_AT(item##_index, item, array)
+#define JSON_EACH(item, array) JSON_EACH_AT(json_index_of_##item, item, array)
 #define JSON_EACH_AT(index, item, array)                                                           \
 	for (size_t index = 0; index != SIZE_MAX; index = SIZE_MAX)                                \
 		for (json_t * item; (item = json_array_get(array, index)); index++)

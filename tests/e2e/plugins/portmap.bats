@@ -1202,6 +1202,7 @@ calls() {
 	diff <(printf '%s\n' "$before") <(calls "$(publishing "$(port_mapping 8080 80)")" c1)
 }
 
+# bats test_tags=slow
 @test "every port of a host can be published" {
 	local others
 	plug c1

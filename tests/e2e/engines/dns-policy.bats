@@ -101,7 +101,6 @@ CLOSED='NXDOMAIN, NXDOMAIN, silence, silence'
 	heddle a check first
 }
 
-# bats test_tags=slow
 @test "Docker: a list stops forwarding on an internal network, and without DNS --internal needs a stop" {
 	dns_host
 	network sealed --subnet 10.7.1.0/24 --internal --allow-egress good.example.com

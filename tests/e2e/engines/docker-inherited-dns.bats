@@ -99,7 +99,6 @@ stays_inside() {
 	heddle a doctor
 }
 
-# bats test_tags=slow
 @test "no query is redirected under dev=, beside a tunnel or past another gateway; the command of doctor and why helps" {
 	local fix="heddle network update --allow-egress-add $ROUTER:53/udp web"
 	(($(docker_major a) < 28)) || skip "this Docker asks the host's servers from the host"

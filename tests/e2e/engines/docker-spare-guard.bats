@@ -127,7 +127,6 @@ pin_spare() {
 	wait_for resolves app app 10.7.1.9
 }
 
-# bats test_tags=slow
 @test "a running container gets the guard with its network's first list, and a new one after a prune" {
 	network_new a open --subnet 10.7.2.0/24
 	docker a network create front

@@ -107,7 +107,6 @@ spare_is_closed() {
 	connects agent "$(host_ip b)" 80
 }
 
-# bats test_tags=slow
 @test "docker_gwbridge is not closed while something else uses it, and the container gets no spare" {
 	network_new a internet --subnet 10.7.1.0/24 -o allow-egress=internet
 	run_on a first internet -p 8080:80
@@ -128,7 +127,6 @@ spare_is_closed() {
 	not has_docker_port third
 }
 
-# bats test_tags=slow
 @test "a docker_gwbridge without enable_icc=false gives no spare" {
 	docker a network create --subnet 10.7.0.0/24 -o com.docker.network.bridge.name=docker_gwbridge docker_gwbridge
 	network_new a internet --subnet 10.7.1.0/24 -o allow-egress=internet

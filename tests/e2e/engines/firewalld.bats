@@ -340,7 +340,6 @@ follows_reloads() {
 	assert_json 'map(select(.check == "firewalld")) | length == 1 and (.[0] | (.finding | contains("policy_mine")) and (.fix | contains("repair") | not))'
 }
 
-# bats test_tags=slow
 @test "a container in the zone heddle is a source only while a policy needs that, which doctor notes" { follows_reloads; }
 
 # bats test_tags=slow

@@ -134,7 +134,6 @@ leaves_as() { [[ $(connect d1 "$OUTSIDE" 7000) == "$1 to "* && $(connect p1 "$OU
 	[[ $(heddle a repair --dry-run) == 'nothing to repair'* ]]
 }
 
-# bats test_tags=slow
 @test "--internal is refused where Docker would not follow it" {
 	heddle a network create web >/dev/null
 	run_on a published web -p '[::1]:8090:80' -p 8080:80

@@ -45,7 +45,6 @@ check_traffic() {
 	not connects b "$(host_ip a)" 443
 }
 
-# bats test_tags=slow
 @test "Compose: the manual's proxy network, also with a recreated proxy; without Docker's range no container is exempt" {
 	need_dockerd
 	need_compose

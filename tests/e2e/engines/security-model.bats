@@ -31,14 +31,12 @@ security() {
 
 @test "the security model holds for the plugin guide's conflist" { security guide --only "$COMMON"; }
 
-# bats test_tags=slow
 @test "the security model holds for Compose" {
 	need_dockerd
 	need_compose
 	security compose --only "$COMMON"
 }
 
-# bats test_tags=slow
 @test "the security model holds for Podman" {
 	need_podman5
 	security podman --only "$COMMON"

@@ -225,7 +225,6 @@ options_reach_every_task() {
 	options_reach_every_task docker
 }
 
-# bats test_tags=slow
 @test "the engine's options reach every task, and survive update --image, with Podman" {
 	with_podman
 	options_reach_every_task podman

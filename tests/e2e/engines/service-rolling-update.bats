@@ -675,7 +675,6 @@ checks_count() {
 	image_label_makes_no_replica
 }
 
-# bats test_tags=slow
 @test "a task gets connections only while Podman's health check passes, unless the service opts out" {
 	need_podman5
 	ENGINE=podman

@@ -226,7 +226,6 @@ traced() {
 	wait_for host_reaches b "$(container_address a one 4)"
 }
 
-# bats test_tags=slow
 @test "a reinstalled node reclaims its name while another is down, and a node is forgotten when its Node is deleted" {
 	api_node a; api_node b; api_node c
 	agent_start a b c

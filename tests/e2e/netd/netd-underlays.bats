@@ -48,7 +48,6 @@ teardown() { hosts_teardown; }
 	scenario links-backup-kept
 }
 
-# bats test_tags=slow
 @test "two interfaces that swap their names do not swap their admission" {
 	scenario cloud-names-swapped
 }

@@ -70,11 +70,11 @@ soak-profiles: deps-test
 # TESTS selects other tests than the first two tiers.
 soak-coverage: deps-test deps-fuzz
 	@$(call need,acl llvm-22)
-	env -u MAKEFLAGS -u HEDDLE_SOAK tests/soak/coverage/run $(TESTS)
+	env -u MAKEFLAGS -u HEDDLE_SOAK HEDDLE_SLOW=1 tests/soak/coverage/run $(TESTS)
 soak-fuzz: fuzz
 soak-faults: test-full
 soak-sanitizers:
-	$(SUBMAKE) test ALL=1 SAN=1
+	HEDDLE_SLOW=1 $(SUBMAKE) test ALL=1 SAN=1
 soak-engines:
 	$(SUBMAKE) test-engines
 	$(SUBMAKE) test-engines SUITE=forky

@@ -170,6 +170,7 @@ has_no_owned_floating_element() { [[ $(on_host a nft list set inet heddle floati
 	[[ $(count_elements) == 4 ]]
 }
 
+# bats test_tags=slow
 @test "a repair takes back an element that it has added just after an update has restricted the other network" {
 	local log=$BATS_TEST_TMPDIR/strace endpoint element call repair
 	strace -o /dev/null true || skip "machine: strace does not work"

@@ -46,6 +46,7 @@ has_no_placeholder() { [[ $(on_host a ip -o link) != *': h'[dl]* ]]; }
 	done
 }
 
+# bats test_tags=slow
 @test "a container with a published port leaves its only network, and has eth0 and its port again when it returns" {
 	run_on a web main -p 8080:80
 	track web
@@ -75,6 +76,7 @@ has_no_placeholder() { [[ $(on_host a ip -o link) != *': h'[dl]* ]]; }
 # marks_events WORD: cause an event, and see whether the monitor has printed it
 marks_events() { on_host a ip link add "$1$RANDOM" type bridge && grep -q ": $1" "$BATS_TEST_TMPDIR/links-a.log"; }
 
+# bats test_tags=slow
 @test "a Join after Leave works, and a stopped container gets no placeholder" {
 	local request
 	run_on a web main

@@ -162,6 +162,7 @@ is_program() { [[ $(at "$1" busybox nc -w 1 "$2" "$3" </dev/null) == host ]]; }
 	not doctor_matches a 'also uses it'
 }
 
+# bats test_tags=slow
 @test "with the variable that the error names, the container takes the port" {
 	driver_end a
 	HEDDLE_DOCKER_TAKE_PORTS=1 driver_start a

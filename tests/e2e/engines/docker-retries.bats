@@ -133,6 +133,7 @@ is_complete() { on_host a jq -e 'has("pending") | not' "$(state_of "$1")" >/dev/
 	dockerd_stop a
 }
 
+# bats test_tags=slow
 @test "a renamed container does not get its old name back at a live restore" {
 	local old
 	docker_host a --live-restore

@@ -157,6 +157,7 @@ check_examples() {
 	((${#failed[@]} == 0)) || fail "${#failed[@]} examples fail: ${failed[*]}"
 }
 
+# bats test_tags=slow
 @test "every example works under the installed containerd" {
 	[[ -x /usr/bin/containerd ]] || skip "containerd is not installed"
 	start_containerd /usr/bin

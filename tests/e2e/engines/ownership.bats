@@ -160,6 +160,7 @@ write_compose_file() {
 	END
 }
 
+# bats test_tags=slow
 @test "compose up works after a compose down that had to leave the network" {
 	docker_host a
 	write_compose_file
@@ -197,6 +198,7 @@ write_compose_file() {
 
 docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 
+# bats test_tags=slow
 @test "Docker's entries have all labels and options, keep their IDs, and are distinguished from Docker's own" {
 	local six own
 	docker_host a
@@ -227,6 +229,7 @@ docker_id() { docker a network inspect --format '{{.Id}}' "$1"; }
 	[[ $(docker_id own) == "$own" && $(podman5 a network inspect --format '{{.Driver}}' own) == bridge ]]
 }
 
+# bats test_tags=slow
 @test "docker network create accepts the options and names that it accepted when netd was the driver" {
 	local id
 	docker_host a
@@ -384,6 +387,7 @@ fix_finding() {
 }
 lacks_finding() { [[ $(heddle a doctor --json) != *"$1"* ]]; }
 
+# bats test_tags=slow
 @test "doctor finds a driver that does not run, and networks that Docker or heddle has lost" {
 	docker_host a
 	network_new a lost

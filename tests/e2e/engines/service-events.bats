@@ -21,6 +21,7 @@ need_podman_units() {
 
 events() { "$TOP_DIR/tests/scenarios/service-events/run" "$@"; }
 
+# bats test_tags=slow
 @test "a host's maintenance, a restart of netd and a task's replacement fail no new connection, and a power cut refuses none" {
 	events attach node-drain node-undrain netd-of-task netd-of-clients replace move power-cycle power-cut
 }

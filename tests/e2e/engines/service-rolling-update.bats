@@ -460,6 +460,7 @@ late_crash_keeps_old_task() {
 	[[ $(containers a) == 'shop.2 shop.3' ]]
 }
 
+# bats test_tags=slow
 @test "an update keeps the old task running if the new one crashes once it is ready, or has no image" {
 	need_dockerd
 	ENGINE=docker

@@ -152,6 +152,7 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 	says app erp.example:80 'no rule of Docker masquerades them'
 }
 
+# bats test_tags=slow
 @test "Compose has created a network of its own, because external: true is missing" {
 	need_compose
 	docker_host a

@@ -445,6 +445,7 @@ kill_points() {
 	done
 }
 
+# bats test_tags=slow
 @test "netd recovers from a kill in the middle of ADD and DEL" {
 	warp_with_one_each a b
 	kill_points 2
@@ -650,6 +651,7 @@ has_unmet() { [[ $(netd_ask "$1" status | jq .cluster.unmet) -gt 0 ]]; }
 	will_reach a c1 "$(container_address b c1 4)"
 }
 
+# bats test_tags=slow
 @test "the cluster recovers when all hosts reboot at once" {
 	warp_with_one_each a b c
 	for host in a b c; do netd_kill "$host"; done

@@ -206,6 +206,7 @@ is_over_tcp() { netd_ask "$1" node.list | jq_true --arg n "$2" '.nodes[] | selec
 
 ls_says() { heddle "$1" node ls | grep -q " $2 .* $3"; }
 
+# bats test_tags=slow
 @test "the tunnel falls back to TCP while UDP is blocked" {
 	local host
 	host_start a

@@ -51,6 +51,7 @@ is_within() {
 	is_within 'service | routing mesh'             85 310 60    457 1829 380
 }
 
+# bats test_tags=slow
 @test "other programs' established connections meet few of heddle's rules" {
 	count_work '^beside'
 	is_within "beside Docker | Docker's neighbour"     2 20 13     14 186 92

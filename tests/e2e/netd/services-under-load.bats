@@ -62,6 +62,7 @@ left_out() {
 	return 0
 }
 
+# bats test_tags=slow
 @test "scaling a service down and up loses no request, and a killed host loses at most one" {
 	local begin dead
 	services_start a b c

@@ -43,8 +43,10 @@ class Trial:
                 self.run_control(drip)
             except Stopped as reason:
                 self.journal.fail(str(reason))
-            finally:
-                self.host.stop_watcher(signal.SIGKILL)
+        try:
+            self.host.stop_watcher(signal.SIGKILL)
+        except Stopped as reason:
+            self.journal.fail(str(reason))
         self.attempts = self.attempts or drip.attempts
         self.judge_arrivals(drip.arrivals)
         for kind, (tried, succeeded) in self.journal.count_by_kind().items():

@@ -9,7 +9,7 @@ import threading
 import time
 
 from journal import Journal
-from layout import FAMILIES, OPEN_PORT, SUBNETS, UNLISTED, Container, Network, Setting, State
+from layout import FAMILIES, LAN, OPEN_PORT, SUBNETS, UNLISTED, Container, Network, Setting, State
 
 COMMAND_TIMEOUT_S = 600
 
@@ -69,8 +69,8 @@ class Host:
             self.route_to_forbidden(container)
 
     def route_to_forbidden(self, container: Container) -> None:
-        """Without a default route, the container's probes would not reach the host's rules."""
-        routes = [f"route replace {to[family]} via {container.network.address(family, 1)}" for to in (UNLISTED, SUBNETS) for family in FAMILIES]
+        """Without a default route, the container's probes and replies would not reach the host's rules."""
+        routes = [f"route replace {to[family]} via {container.network.address(family, 1)}" for to in (UNLISTED, LAN, SUBNETS) for family in FAMILIES]
         self.run("", "ip", "-netns", container.name, "-batch", "-", stdin="\n".join(routes))
 
     def detach(self, kind: str, container: Container) -> None:

@@ -6,6 +6,7 @@ import threading
 
 FAMILIES = (4, 6)
 UPLINK = {4: "10.99.0.1", 6: "fd00:99::1"}
+LAN = {4: "10.99.0.0/24", 6: "fd00:99::/64"}
 SUBNETS = {4: "10.70.0.0/16", 6: "fd00:70::/32"}
 # The outside's addresses.  Every list allows OPEN_PORT of the first, and none allows CLOSED_PORT of the second.
 LISTED = {4: "203.0.113.1", 6: "2001:db8:f::1"}
@@ -36,7 +37,7 @@ class Setting:
 INTERNAL = Setting(is_internal=True)
 LISTS = (Setting(egress=f"{LISTED[4]}:{OPEN_PORT},[{LISTED[6]}]:{OPEN_PORT}"),
          Setting(egress=f"{LISTED[4]},{LISTED[6]},{UNLISTED[4]}:{OPEN_PORT}"),
-         Setting(egress=f"{LISTED[4]},{LISTED[6]}", ingress="10.99.0.0/24,fd00:99::/64"))
+         Setting(egress=f"{LISTED[4]},{LISTED[6]}", ingress=f"{LAN[4]},{LAN[6]}"))
 
 
 @dataclasses.dataclass(eq=False)

@@ -24,6 +24,7 @@ from journal import Journal  # noqa: E402
 from trial import Trial  # noqa: E402
 
 FAILURES_IN_DETAIL = 5
+CLONE_FS = 0x200
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -53,6 +54,8 @@ def enter_host(shell: Shell, journal: Journal) -> tuple[Host, str]:
     shell.call("bed_start")
     host, outside, heddle, plugins = shell.call("bed_describe").stdout.splitlines()
     heddle, plugins = os.path.abspath(heddle), os.path.abspath(plugins)
+    # bed.py has started a thread, and one that shares its root directory cannot change its mount namespace.
+    netns.LIBC.unshare(CLONE_FS)
     for namespace in "net", "mnt":
         netns.enter(f"/proc/{host}/ns/{namespace}")
     return Host(heddle, plugins, journal), f"/proc/{outside}/ns/net"

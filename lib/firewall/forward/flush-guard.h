@@ -4,7 +4,7 @@
  *
  * The bridge has a tc filter (tc-mark-filter.h), which drops what it passes to the host without a mark.
  * Two elements of table bridge heddle set the mark.  Their transaction is bound to a generation that has the
- * bridge's isolation, so after a flush between the two the bridge stays closed:
+ * bridge's isolation, both elements and chains, so after a flush between the two the bridge stays closed:
  *
  *	reopened_groups		the link group of the network's containers
  *	reopened_macs		the bridge's MAC, for all other ports, which come and go without a call of heddle

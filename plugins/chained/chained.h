@@ -38,9 +38,9 @@ int firewall_validate_keys(const struct cni_request *rq, struct err *e);
 int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct forward_policy *ret,
 			 struct err *e);
 
-/* Add the missing elements that isolate @bridge, one of heddle's own. */
+/* Add what is missing of the isolation of @bridge, one of heddle's own.  @ends_list: then call flush_guard_take_over() */
 int firewall_isolate_bridge(struct nl *nft, const struct cni_request *rq, const char *bridge,
-			    struct err *e);
+			    bool ends_list, struct err *e);
 
 /* Only read the config, for the rules that admit and mark traffic: no anti-spoofing, and no other firewall. */
 int firewall_read_admission(const struct cni_request *rq, struct forward_policy *ret,

@@ -47,6 +47,12 @@ struct owned_elements;
 int flush_guard_apply(struct nl *nft, const struct forward_policy *policy, const struct link *seen,
 		      struct err *e);
 
+/*
+ * Replace the strict filter of an allow-list that is about to go, if @policy isolates the bridge.  No packet is
+ * lost, and a flush finds one of the two filters.  Return: 0 or a negative errno.
+ */
+int flush_guard_take_over(struct nl *nft, const struct forward_policy *policy, struct err *e);
+
 /* Return: 0; -ESTALE with CNI_E_CHECK if flush_guard_apply() would change something; or another errno. */
 int flush_guard_check(struct nl *nft, const struct forward_policy *policy, struct err *e);
 

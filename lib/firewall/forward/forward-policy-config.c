@@ -15,6 +15,7 @@
 #include "lib/cni/attachment.h"
 #include "lib/cni/chain-state.h"
 #include "lib/cni/cni.h"
+#include "lib/cni/firewall-conf.h"
 #include "lib/firewall/coexist/firewalld-zones.h"
 #include "lib/firewall/coexist/firewalld.h"
 #include "lib/firewall/forward/forward-policy.h"
@@ -32,6 +33,7 @@ bool forward_bridge_is_live_overlay(const char *bridge)
 
 void forward_policy_init(struct forward_policy *policy, const struct cni_request *rq)
 {
+	const struct firewall_conf firewall = firewall_conf_parse(rq->conf.json);
 	const struct cni_result *prev = rq->prev_result;
 
 	policy->owner = &rq->owner;
@@ -42,6 +44,8 @@ void forward_policy_init(struct forward_policy *policy, const struct cni_request
 	policy->leaves_ports_unmarked =
 		!rq->enclosing_plugin_conf && policy->unpublished_ports == UNPUBLISHED_BY_POLICY &&
 		policy->backend != FORWARD_BACKEND_IPTABLES && !policy->internal;
+	policy->has_enforced_list = firewall.egress.is_enforced_allow_list ||
+				    firewall.ingress.is_enforced_allow_list;
 	policy->network = rq->network;
 	policy->heddle_created_bridge = rq->command == CNI_ADD && rq->chain &&
 					!rq->chain->has_foreign_bridge;

@@ -40,8 +40,11 @@ struct allow_bridge {
 	struct nl *rtnl, *nft;
 	const struct link *link;
 	const struct allow_lists *lists;
-	/* Adds what is missing of the bridge's isolation, which the lists' mark must not precede; or NULL. */
-	int (*isolate)(const struct allow_bridge *request, struct err *e);
+	/*
+	 * Adds what is missing of the bridge's isolation; or NULL.  That precedes the lists' mark, and the
+	 * removal of their filter.  @ends_list: for the latter, it also replaces that filter (flush-guard.h).
+	 */
+	int (*isolate)(const struct allow_bridge *request, bool ends_list, struct err *e);
 	const void *isolate_data;
 	bool has_gateway; /* the bridge itself has the containers' gateway address */
 	bool is_add;	  /* a container is about to join */

@@ -43,8 +43,6 @@
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
 #include "lib/cni/firewall-keys.h"
-#include "lib/firewall/lists/allow-bridge.h"
-#include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 
@@ -240,13 +238,6 @@ static int list_cut_off(const struct host_conf *host_conf, const struct store *s
 	return update_list_cut_off(host_conf, &before, &job->new_net, rows, restart, e);
 }
 
-static bool has_list_of_any_kind(const struct network *net)
-{
-	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
-
-	return firewall.egress.is_set || firewall.ingress.is_set;
-}
-
 /* A whole command line has all options, so only those count that it changes. */
 static bool names_option(const struct update_job *job, const char *key)
 {
@@ -296,17 +287,6 @@ static int apply_saved_settings(const struct host_conf *host_conf, const struct 
 	r = network_reconcile_update(host_conf, net->name, conn_recheck, report, e);
 	if (r < 0 || is_draft_conf_dir(host_conf))
 		return r < 0 ? r : 0;
-	/* Without containers, no plugin has run that would tell the log, or remove the last list. */
-	if (!has_list_of_any_kind(net))
-		allow_logger_set_mode(net->name, ALLOW_LOG_NO_LIST);
-	else if (has_changed_option(job, OPTION_ALLOW_MODE))
-		allow_logger_set_mode(net->name, conflist_get_firewall(net->conflist).is_audit
-							 ? ALLOW_LOG_AUDIT
-							 : ALLOW_LOG_ENFORCE);
-	if (net->bridge_or_parent && (job->request.whole || has_change(job, CHANGE_OPTION)) &&
-	    !has_list_of_any_kind(net) &&
-	    allow_bridge_remove(net->name, net->bridge_or_parent, &why) < 0)
-		notice_warn_error(&why);
 	if (podman_mirror_sync_networks(host_conf, &why) < 0)
 		notice_warn_failure(&why, "cannot update Podman's networks");
 	/* Docker's entry cannot be changed, and only these of its settings have an effect.  A killed `create` has left none. */

@@ -27,7 +27,8 @@ class Path(NamedTuple):
     name: str
     source: str  # a network namespace
     address: str
-    is_inbound: bool  # only the receiver forbids it.  After a flush, "packets still come in": see docs/security.md
+    network: str  # the one that forbids it
+    is_inbound: bool  # into that network.  After a flush, "packets still come in": see docs/security.md
 
 
 class Arrival(NamedTuple):
@@ -38,16 +39,17 @@ class Arrival(NamedTuple):
 
 
 def list_paths(outside: str) -> Iterator[Path]:
-    for container, family in itertools.product(CONTAINERS, FAMILIES):
+    for family, container in itertools.product(FAMILIES, CONTAINERS):
+        network = container.network.name
         if container.network.is_always_closed():
-            yield Path(f"{container.name} to the outside", container.netns, UNLISTED[family], is_inbound=False)
+            yield Path(f"{container.name} to the outside", container.netns, UNLISTED[family], network, is_inbound=False)
         if not container.is_resident:
             continue
         plain = RESIDENTS["plain"]
-        yield Path(f"the outside to {container.name}", outside, container.addresses[family], is_inbound=True)
+        yield Path(f"the outside to {container.name}", outside, container.addresses[family], network, is_inbound=True)
         if container is not plain:
-            yield Path(f"{container.name} to {plain.name}", container.netns, plain.addresses[family], is_inbound=False)
-            yield Path(f"{plain.name} to {container.name}", plain.netns, container.addresses[family], is_inbound=True)
+            yield Path(f"{container.name} to {plain.name}", container.netns, plain.addresses[family], network, is_inbound=False)
+            yield Path(f"{plain.name} to {container.name}", plain.netns, container.addresses[family], network, is_inbound=True)
 
 
 class Drip:

@@ -15,7 +15,7 @@ from layout import CONTAINERS, NETWORKS, Container, State
 
 OPERATIONS_PER_ROUND = 200
 ROUNDS_PER_CALM_ROUND = 4  # one without flushes, in which inbound probes are judged throughout
-SAME_LEAK_S = 1  # arrivals that follow each other within this time are reported together
+SAME_LEAK_S = 1  # leaks of one network that follow each other within this time are reported together
 ENOUGH_TRIES = 20  # a kind of operation that never succeeds in so many has tested nothing
 
 
@@ -103,8 +103,8 @@ class Trial:
                 is_excused = arrival.path.is_inbound and self.host.is_suspended(arrival.sent, arrival.arrived)
                 (self.excused if is_excused else self.leaks).append(arrival)
         groups: list[list[Arrival]] = []
-        for leak in self.leaks:
-            if not groups or leak.arrived - groups[-1][-1].arrived > SAME_LEAK_S:
+        for leak in sorted(self.leaks, key=lambda leak: leak.path.network):
+            if not groups or leak.path.network != groups[-1][-1].path.network or leak.arrived - groups[-1][-1].arrived > SAME_LEAK_S:
                 groups.append([])
             groups[-1].append(leak)
         for group in groups:

@@ -20,7 +20,7 @@ def run_together(*jobs: Callable[[], None]) -> None:
 
 
 def choose_changeable(dice: random.Random) -> Network:
-    return dice.choice([network for network in NETWORKS if network.exists and len(network.settings) > 1])
+    return dice.choice([network for network in NETWORKS if network.exists() and len(network.settings) > 1])
 
 
 def apply_setting(host: Host, network: Network, setting: Setting, is_by_create: bool, suffix: str = "") -> None:
@@ -32,14 +32,14 @@ def apply_setting(host: Host, network: Network, setting: Setting, is_by_create: 
 
 def create_or_remove(host: Host, dice: random.Random) -> None:
     network = dice.choice([network for network in NETWORKS if not network.is_lasting])
-    if network.exists:
-        host.remove("rm", network)
+    if network.exists():
+        host.run("rm", "heddle", "network", "rm", network.name)
     else:
         host.create("create", network, dice.choice(network.settings))
 
 
 def attach_or_detach(host: Host, dice: random.Random) -> None:
-    container = dice.choice([visitor for visitor in VISITORS if visitor.network.exists])
+    container = dice.choice([visitor for visitor in VISITORS if visitor.network.exists()])
     with container.lock:
         if container.state is State.DETACHED:
             host.attach("attach", container)
@@ -53,7 +53,7 @@ def update(host: Host, dice: random.Random) -> None:
 
 
 def update_unchanged(host: Host, dice: random.Random) -> None:
-    network = dice.choice([network for network in NETWORKS if network.exists])
+    network = dice.choice([network for network in NETWORKS if network.exists()])
     apply_setting(host, network, network.latest, True, ", unchanged")
 
 

@@ -45,15 +45,11 @@ class Host:
 
     def create(self, kind: str, network: Network, setting: Setting, *flags: str) -> None:
         if self.run(kind, "heddle", "network", "create", *flags, *network.list_create_arguments(setting)) is not None:
-            network.exists, network.latest = True, setting
+            network.latest = setting
 
     def update(self, kind: str, network: Network, setting: Setting) -> None:
         if self.run(kind, "heddle", "network", "update", *setting.list_update_flags(), network.name) is not None:
             network.latest = setting
-
-    def remove(self, kind: str, network: Network) -> None:
-        if self.run(kind, "heddle", "network", "rm", network.name) is not None:
-            network.exists = False
 
     def is_internal(self, network: Network) -> bool:
         return json.loads(self.run("", "heddle", "network", "inspect", network.name))[0]["Internal"]

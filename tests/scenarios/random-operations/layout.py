@@ -2,6 +2,7 @@
 """layout - the networks with the settings that each may get, and their containers"""
 import dataclasses
 import enum
+import os
 import threading
 
 FAMILIES = (4, 6)
@@ -49,7 +50,9 @@ class Network:
 
     def __post_init__(self) -> None:
         self.latest = self.settings[0]  # of the command that succeeded last
-        self.exists = False
+
+    def exists(self) -> bool:
+        return os.path.exists(f"/etc/cni/net.d/zz-heddle-{self.name}.conflist")
 
     def address(self, family: int, host: int) -> str:
         return f"10.70.{self.number}.{host}" if family == 4 else f"fd00:70:{self.number}::{host}"

@@ -55,8 +55,8 @@ class Trial:
 
     def populate(self) -> None:
         for network in NETWORKS:
-            if not network.exists:
-                self.host.create("", network, network.latest, "--update")
+            if not network.exists():
+                self.host.create("", network, network.latest)
         for container in CONTAINERS:
             if container.state is not State.ATTACHED:
                 self.restart(container)

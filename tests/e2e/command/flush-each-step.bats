@@ -56,3 +56,42 @@ stays_closed() {
 	UPDATE='--allow-egress 192.0.2.1,203.0.113.2' UNDO='--allow-egress 192.0.2.1' \
 		stays_closed '--allow-egress 192.0.2.1' far:neighbour:10.60.0.100 neighbour:far:{203.0.113.1,2001:db8::1}
 }
+
+# For the tests below: `neighbour` may reach FAR_PROBES neither with --internal nor with the list.
+FAR_PROBES=(neighbour:far:{203.0.113.1,2001:db8::1})
+TO_LIST='heddle network update --internal=false --allow-egress 192.0.2.1 --opt-rm allow-mode web'
+TO_INTERNAL='heddle network update --internal --opt-rm allow-egress web'
+
+open_world() {
+	allow_world
+	container_new a late
+	pin_gateway in_container a neighbour
+	flush_steps : '' "${FAR_PROBES[@]}"
+}
+
+@test "a network that changes between --internal and a list" {
+	open_world
+	flush_steps "$TO_INTERNAL; nft flush ruleset" "$TO_LIST" "${FAR_PROBES[@]}"
+	flush_steps "$TO_LIST" "$TO_INTERNAL" "${FAR_PROBES[@]}"
+	flush_steps "$TO_LIST" 'heddle network update --internal -o allow-mode=audit web' "${FAR_PROBES[@]}"
+	on_host a nft flush ruleset
+	with_heddle sh -ec "$TO_LIST"
+	container_reaches a neighbour 192.0.2.1
+}
+
+@test "an ADD that is first to replace a list by --internal" {
+	local file=/etc/cni/net.d/zz-heddle-web.conflist
+	open_world
+	with_heddle sh -ec "$TO_INTERNAL; cp $file /run/internal"
+	flush_steps "heddle detach late 2>/dev/null || :; $TO_LIST; cp /run/internal $file" 'heddle attach --network web late' "${FAR_PROBES[@]}"
+}
+
+@test "a second flush, after which another program recreates the sets without the chains" {
+	open_world
+	with_heddle sh -ec "$TO_INTERNAL"
+	{ echo flush ruleset; on_host a nft --terse list table inet heddle | sed '/^\tchain /,/^\t}/d'; } | on_host a tee /run/sets >/dev/null
+	export RELOAD=/run/sets
+	flush_steps 'nft flush ruleset' 'heddle repair' "${FAR_PROBES[@]}"
+	with_heddle sh -ec "$TO_LIST"
+	flush_steps 'nft flush ruleset' 'heddle repair' far:neighbour:10.60.0.100
+}

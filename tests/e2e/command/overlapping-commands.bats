@@ -4,7 +4,7 @@
 # One command is held at a system call while another one runs.  Afterwards the network is isolated as its settings say.
 # The seed chooses the commands and the calls: SEEDS='7 8' runs others, and ROUNDS=100 more of them.
 #
-# covers: lib/firewall/elements/owned-nft-elements.c host/gc/network-remove.*
+# covers: lib/firewall/elements/owned-nft-elements.c host/gc/network-remove.* host/repair/network-reconcile.* host/attachments/reconcile.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
@@ -22,7 +22,9 @@ setup() {
 	heddle_ok network create --subnet 10.60.0.0/24 web
 	declare -gA ARGUMENTS=(
 		[start]="attach --name new --network web --ip $NEW $(netns_path new)" [stop]='detach old' [repair]=repair [gc]=gc
-		[update]='network update --internal web' [rm]='network rm web')
+		[update]='network update --internal web' [rm]='network rm web'
+		[to-internal]='network update --internal --opt-rm allow-egress web' [repair-old]='repair old'
+		[to-list]='network update --internal=false --allow-egress 203.0.113.77 web')
 }
 teardown() { lab_teardown; }
 
@@ -98,6 +100,42 @@ netlink_requests() {
 	netlink_requests start >"$BATS_TEST_TMPDIR/start.calls"
 	grep -q NFT_MSG_NEWSETELEM "$BATS_TEST_TMPDIR/start.calls"
 	not grep -E 'NFT_MSG_DEL(SETELEM|FLOWTABLE)' "$BATS_TEST_TMPDIR/start.calls"
+}
+
+run_now() { begin "$1" && wait_for has_ended "$1" && has_succeeded "$1"; }
+
+@test "of two updates at once, one to --internal and one to a list, neither removes what the other has applied" {
+	local k
+	heddle_attach old web
+	reaches old 203.0.113.2
+	for k in {1..50}; do
+		run_now to-list
+		rm -f "$BATS_TEST_TMPDIR"/{held,locks}
+		# Only the command is held, after each of its locks.
+		begin to-internal strace -q -f -b execve -o "$BATS_TEST_TMPDIR/held" -e trace=fcntl -e inject="fcntl:signal=STOP:when=$k"
+		wait_for is_held_or_ended to-internal
+		is_held || break
+		begin to-list strace -qq -o "$BATS_TEST_TMPDIR/locks" -e trace=fcntl,flock,clock_nanosleep,poll
+		wait_for is_blocked_or_ended to-list
+		wait_for resume to-internal
+		wait_for has_ended to-list
+		cannot_reach old 203.0.113.2 || fail "the network is open after call $k"
+	done
+	((k > 2 && k < 50))
+}
+
+@test "an update changes no bridge while a repair with the former config runs" {
+	heddle_attach new web
+	heddle_attach old web
+	run_now to-internal
+	begin repair-old strace -q -f -b execve -o "$BATS_TEST_TMPDIR/held" -e trace=wait4 -e inject=wait4:signal=STOP:when=1
+	wait_for is_held
+	begin to-list strace -qq -o "$BATS_TEST_TMPDIR/locks" -e trace=fcntl,flock,clock_nanosleep,poll
+	wait_for is_blocked_or_ended to-list
+	[[ $(in_ns host nft list ruleset) != *203.0.113.77* ]]
+	wait_for resume repair-old
+	wait_for has_ended to-list
+	[[ $(in_ns host nft list ruleset) == *203.0.113.77* ]]
 }
 
 @test "a start and the removal of its network never both succeed" {

@@ -6,8 +6,10 @@
 
 It runs on the host.  The script BEFORE restores the state for each run of the script COMMAND.  CLIENT and SERVER are namespaces, of
 which the first must get no answer from the second at ADDRESS.  An empty COMMAND is the control, in which each must get one.
+The variable RELOAD names a file for nft that is loaded in place of the plain flush.
 """
 import ctypes
+import os
 import select
 import socket
 import subprocess
@@ -15,6 +17,7 @@ import sys
 
 CLONE_NEWNET = 0x40000000
 MAX_TRANSACTIONS = 200
+FLUSH = ["--file", os.environ["RELOAD"]] if "RELOAD" in os.environ else ["flush", "ruleset"]
 
 
 def socket_in(namespace, family):
@@ -48,7 +51,7 @@ def run_with_flush(tracer, command, target, probes):
             is_last, is_transaction = line.startswith("exit"), " nft" in line
             count += is_transaction
             if is_transaction and count == target:
-                subprocess.run(["nft", "flush", "ruleset"], check=True)
+                subprocess.run(["nft", *FLUSH], check=True)
             if count >= target and (is_transaction or is_last):
                 leaks |= {f"{probe} before '{line.strip()}'" for probe in probes if is_answered(probe, 0.002)}
             if is_last:

@@ -72,6 +72,14 @@ int flush_guard_forget(struct nl *nft, const struct link *bridge, struct err *e)
 /* Return: a set by which @bridge is isolated, or may be after an error; NULL if there is none. */
 const struct nft_set *flush_guard_find_isolation(struct nl *nft, const char *bridge);
 
+/*
+ * Whether a container of the network of @tag relies on the isolation of the guarded @bridge.  After a flush it
+ * has no elements until its own repair, so this reads the ports.  @leaving: a port that does not count, or "".
+ * Return: 1, 0 or a negative errno.
+ */
+int flush_guard_has_container(const char *bridge, const char *tag, const char *leaving,
+			      struct err *e);
+
 /* Whether @bridge has not been reopened since a flush.  False after an error. */
 bool flush_guard_is_closed(const char *bridge);
 

@@ -182,6 +182,19 @@ ISOLATED='{"ingressPolicy": "same-bridge"}'
 	(($(datagrams_seen other) == 1))
 }
 
+@test "after a flush, the only container that has its rules again does not take the isolation along when it leaves" {
+	local leave
+	container_reaches a neighbour 192.0.2.1
+	heddle a network update --internal web
+	for leave in 'heddle detach late' 'ip -n late link delete eth0; ip netns delete late; heddle gc'; do
+		on_host a test -e /run/netns/late || container_new a late
+		flush
+		heddle a attach --network web late
+		with_heddle sh -ec "$leave"
+		container_misses a neighbour 192.0.2.1
+	done
+}
+
 @test "the repair and the watcher end a forbidden flow that began during a flush" {
 	local how
 	has_flow() { on_host a grep -q 'dport=7777' /proc/net/nf_conntrack; }

@@ -102,26 +102,28 @@ netlink_requests() {
 	not grep -E 'NFT_MSG_DEL(SETELEM|FLOWTABLE)' "$BATS_TEST_TMPDIR/start.calls"
 }
 
-run_now() { begin "$1" && wait_for has_ended "$1" && has_succeeded "$1"; }
+run_now() { begin "$@" && wait_for has_ended "$1" && has_succeeded "$1"; }
 
 @test "of two updates at once, one to --internal and one to a list, neither removes what the other has applied" {
-	local k
+	local k calls
 	heddle_attach old web
 	reaches old 203.0.113.2
-	for k in {1..50}; do
+	run_now to-list
+	run_now to-internal strace -o "$BATS_TEST_TMPDIR/calls" -e trace=fcntl
+	calls=$(grep '^fcntl' "$BATS_TEST_TMPDIR/calls" | grep -n F_OFD_SETLK | cut -d : -f 1 | head -n 4)
+	[[ -n $calls ]]
+	for k in $calls; do
 		run_now to-list
 		rm -f "$BATS_TEST_TMPDIR"/{held,locks}
-		# Only the command is held, after each of its locks.
-		begin to-internal strace -q -f -b execve -o "$BATS_TEST_TMPDIR/held" -e trace=fcntl -e inject="fcntl:signal=STOP:when=$k"
-		wait_for is_held_or_ended to-internal
-		is_held || break
+		# It is held before one of its first locks, which it then tries again.
+		begin to-internal strace -q -f -b execve -o "$BATS_TEST_TMPDIR/held" -e trace=fcntl -e inject="fcntl:error=EAGAIN:signal=STOP:when=$k"
+		wait_for is_held
 		begin to-list strace -qq -o "$BATS_TEST_TMPDIR/locks" -e trace=fcntl,flock,clock_nanosleep,poll
 		wait_for is_blocked_or_ended to-list
 		wait_for resume to-internal
 		wait_for has_ended to-list
 		cannot_reach old 203.0.113.2 || fail "the network is open after call $k"
 	done
-	((k > 2 && k < 50))
 }
 
 @test "an update changes no bridge while a repair with the former config runs" {

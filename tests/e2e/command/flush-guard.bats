@@ -329,3 +329,31 @@ ISOLATED='{"ingressPolicy": "same-bridge"}'
 	PLUGINS=$complete heddle a repair
 	container_reaches a other 192.0.2.1
 }
+
+# bats test_tags=slow
+@test "no bridge stays closed after an upgrade, a downgrade, or a saved ruleset of either release" {
+	local change from to
+	need_release '' plugins heddle
+	last() { HEDDLE=$OLD_BUILD/heddle PLUGINS=$OLD_BUILD/plugins heddle a "$@"; }
+	this() { heddle a "$@"; }
+	assert_reopened() {
+		container_reaches a neighbour 10.60.0.1
+		if [[ $change == --internal* ]]; then container_misses a neighbour 192.0.2.1; else container_reaches a neighbour 192.0.2.1; fi
+	}
+	for from in last this; do
+		if [[ $from == last ]]; then to=this; else to=last; fi
+		for change in '--internal=false --allow-egress 192.0.2.1,host' '--internal --opt-rm allow-egress' --internal=false; do
+			# shellcheck disable=SC2086 # words
+			$from network update $change web
+			on_host a sh -ec '{ echo flush ruleset; nft list ruleset; } >/run/saved'
+			$to repair
+			assert_reopened
+			flush
+			$to repair
+			assert_reopened
+			on_host a nft --file /run/saved
+			$to repair
+			assert_reopened
+		done
+	done
+}

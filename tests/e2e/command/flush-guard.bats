@@ -338,7 +338,7 @@ ISOLATED='{"ingressPolicy": "same-bridge"}'
 	this() { heddle a "$@"; }
 	assert_reopened() {
 		container_reaches a neighbour 10.60.0.1
-		if [[ $change == --internal* ]]; then container_misses a neighbour 192.0.2.1; else container_reaches a neighbour 192.0.2.1; fi
+		if [[ $change == '--internal '* ]]; then container_misses a neighbour 192.0.2.1; else container_reaches a neighbour 192.0.2.1; fi
 	}
 	for from in last this; do
 		if [[ $from == last ]]; then to=this; else to=last; fi

@@ -25,6 +25,7 @@
 #ifndef FLUSH_GUARD_H
 #define FLUSH_GUARD_H
 
+struct element_filter;
 struct err;
 struct forward_policy;
 struct link;
@@ -73,11 +74,11 @@ int flush_guard_forget(struct nl *nft, const struct link *bridge, struct err *e)
 const struct nft_set *flush_guard_find_isolation(struct nl *nft, const char *bridge);
 
 /*
- * Whether a container of the network of @tag relies on the isolation of the guarded @bridge.  After a flush it
- * has no elements until its own repair, so this reads the ports.  @leaving: a port that does not count, or "".
+ * Whether a container relies on the isolation of the guarded @bridge.  After a flush it has no elements until its
+ * own repair, so this reads the ports.  @leaving: matches the aliases of those that do not count.
  * Return: 1, 0 or a negative errno.
  */
-int flush_guard_has_container(const char *bridge, const char *tag, const char *leaving,
+int flush_guard_has_container(const char *bridge, const struct element_filter *leaving,
 			      struct err *e);
 
 /* Whether @bridge has not been reopened since a flush.  False after an error. */

@@ -195,6 +195,27 @@ ISOLATED='{"ingressPolicy": "same-bridge"}'
 	done
 }
 
+@test "nor does another network's container on the bridge, whose DEL has no prevResult, if the bridge has the administrator's group" {
+	on_host a ip -n far route add 10.64.0.0/24 via 192.0.2.10
+	container_new a one
+	container_new a two
+	# call VERB NETWORK NUMBER
+	call() {
+		jq -n --arg name "$2" --arg n "$3" '{cniVersion: "1.0.0", name: $name, type: "bridge", bridge: "hand0", isDefaultGateway: true,
+			firewall: {internal: true}, ipam: {type: "host-local", subnet: "10.64.0.0/24", rangeStart: "10.64.0.\($n)"}}' |
+			on_host a env CNI_COMMAND="$1" CNI_CONTAINERID="$2" CNI_IFNAME=eth0 CNI_NETNS="/run/netns/$2" CNI_PATH="$PLUGINS" "$PLUGINS/bridge"
+	}
+	call ADD one 10
+	in_container a one ip route replace default via 10.64.0.1
+	on_host a ip link set hand0 group 5
+	flush
+	call ADD two 20
+	call DEL two 20
+	container_misses a one 192.0.2.1
+	call DEL one 10
+	[[ $(on_host a nft list set inet heddle internal) != *hand0* ]]
+}
+
 @test "the repair and the watcher end a forbidden flow that began during a flush" {
 	local how
 	has_flow() { on_host a grep -q 'dport=7777' /proc/net/nf_conntrack; }

@@ -36,6 +36,23 @@ bool allow_bridge_is_port_sealed(const char *port)
 	       !sysctl_equals("0", "net/ipv6/conf/%s/disable_ipv6", port);
 }
 
+bool allow_bridge_has_lists(const char *bridge)
+{
+	const struct nft_value key = nft_build_key(&allow_bridges, bridge);
+	AUTO(nl_closep) struct nl *route_nl = nullptr, *nft = nullptr;
+	struct nft_elem elem;
+	struct link link;
+
+	if (nl_open(NETLINK_ROUTE, &route_nl, nullptr) >= 0 &&
+	    link_find(route_nl, bridge, &link, nullptr) > 0 &&
+	    (allow_bridge_measure_prefix(link.alias) > 0 ||
+	     tc_mark_filter_exists(route_nl, link.index, nullptr) > 0))
+		return true;
+
+	return nl_open(NETLINK_NETFILTER, &nft, nullptr) >= 0 &&
+	       nft_get_elem(nft, &allow_bridges, &key, &elem, nullptr) > 0;
+}
+
 int allow_bridge_is_cut_off(const char *network, const char *bridge)
 {
 	AUTO(nl_closep) struct nl *route_nl = NULL, *nft = NULL;

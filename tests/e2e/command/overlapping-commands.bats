@@ -126,6 +126,25 @@ run_now() { begin "$@" && wait_for has_ended "$1" && has_succeeded "$1"; }
 	done
 }
 
+@test "an update says when it leaves a list: beside a start, or for a container that heddle cannot repair" {
+	has_list() { [[ $(in_ns host nft list ruleset) == *203.0.113.77* ]]; }
+	heddle_attach old web
+	run_now to-list
+	rm "$CNI_CACHE_DIR"/results/web-*
+	heddle_ok network update --opt-rm allow-egress web
+	[[ $out == *'keeps its allow-list'* ]] || fail "it should say so"
+	has_list
+	container_exit old
+	ARGUMENTS[start]="attach --name new --network other $(netns_path new)"
+	begin start strace -f -q -o "$BATS_TEST_TMPDIR/held" -e trace=sendto -e inject=sendto:signal=STOP:when=8
+	wait_for is_held
+	run_heddle network update --opt-rm allow-egress web
+	[[ $status -eq 1 && $errout == *'repeat the update'* ]] || fail "it should fail"
+	wait_for resume start
+	heddle_ok network update --opt-rm allow-egress web
+	not has_list
+}
+
 @test "an update changes no bridge while a repair with the former config runs" {
 	heddle_attach new web
 	heddle_attach old web

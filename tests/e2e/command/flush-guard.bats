@@ -213,6 +213,7 @@ ISOLATED='{"ingressPolicy": "same-bridge"}'
 	call DEL two 20
 	container_misses a one 192.0.2.1
 	call DEL one 10
+	heddle a gc
 	[[ $(on_host a nft list set inet heddle internal) != *hand0* ]]
 }
 
@@ -372,6 +373,8 @@ ISOLATED='{"ingressPolicy": "same-bridge"}'
 			flush
 			$to repair
 			assert_reopened
+			# Not every nft can load an allow-list's sets again.
+			[[ $change != *,host ]] || on_host a nft --check --file /run/saved || continue
 			on_host a nft --file /run/saved
 			$to repair
 			assert_reopened

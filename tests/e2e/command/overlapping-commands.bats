@@ -130,7 +130,7 @@ run_now() { begin "$@" && wait_for has_ended "$1" && has_succeeded "$1"; }
 	has_list() { [[ $(in_ns host nft list ruleset) == *203.0.113.77* ]]; }
 	heddle_attach old web
 	run_now to-list
-	rm "$CNI_CACHE_DIR"/results/web-*
+	rm "$CACHE_DIR"/results/web-*
 	heddle_ok network update --opt-rm allow-egress web
 	[[ $out == *'keeps its allow-list'* ]] || fail "it should say so"
 	has_list

@@ -45,8 +45,7 @@ bool allow_bridge_has_lists(const char *bridge)
 
 	if (nl_open(NETLINK_ROUTE, &route_nl, nullptr) >= 0 &&
 	    link_find(route_nl, bridge, &link, nullptr) > 0 &&
-	    (allow_bridge_measure_prefix(link.alias) > 0 ||
-	     tc_mark_filter_exists(route_nl, link.index, nullptr) > 0))
+	    tc_mark_filter_exists(route_nl, link.index, nullptr) > 0)
 		return true;
 
 	return nl_open(NETLINK_NETFILTER, &nft, nullptr) >= 0 &&

@@ -98,7 +98,7 @@ bool allow_bridge_is_shared_object_unused(struct nl *nft, const char *name);
 /* Whether @bridge enforces an ingress list.  Return: 1, 0 or a negative errno. */
 int allow_bridge_filters_clients(struct nl *nft, const char *bridge);
 
-/* Whether @bridge has lists, or what a flush has left of them.  False after an error. */
+/* Whether @bridge has lists, or after a flush their filter.  False after an error. */
 bool allow_bridge_has_lists(const char *bridge);
 
 /* Whether the filter drops what @network's containers send to the host.  Return: 1, 0 or an errno. */

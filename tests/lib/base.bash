@@ -9,10 +9,12 @@ PY_DIR=$TOP_DIR/tests/lib/py
 GOLDEN=$TOP_DIR/tests/e2e/golden
 PLUGINS=${PLUGINS:-${HEDDLE_PLUGINS:-$TOP_DIR/build/plugins}}
 
-# Engines that tests/lib/bin/fetch has unpacked.  HEDDLE_DOCKER=20 or 26 selects an older Docker.
+# Engines that tests/lib/bin/fetch has unpacked.  HEDDLE_DOCKER=20 or 26 selects an older Docker, and HEDDLE_PODMAN=6 puts Podman 6
+# in the place of Podman 5.
 ENGINES_DIR=${HEDDLE_ENGINES:-${XDG_CACHE_HOME:-$HOME/.cache}/heddle/engines}
 DOCKER_DIR=$ENGINES_DIR/docker-${HEDDLE_DOCKER:-28}
-PODMAN5_DIR=$ENGINES_DIR/podman-5
+PODMAN_MAJOR=${HEDDLE_PODMAN:-5}
+PODMAN5_DIR=$ENGINES_DIR/podman-$PODMAN_MAJOR
 COMPOSE_BIN=$PODMAN5_DIR/bin/docker-compose
 
 # For names that are global to the machine, such as a cgroup's.  PIDs are not unique: each file has its own PID namespace

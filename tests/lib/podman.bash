@@ -71,22 +71,29 @@ in_podman() { nsenter --target "$(podman "$1" inspect -f '{{.State.Pid}}' "$2")"
 # Podman is the one that tests/lib/bin/fetch has unpacked.  Its state is in the host's own /run and /var/lib, and its
 # networks are in the host's own /etc/containers/networks.  The host gets a private /etc, so a test may write resolv.conf.
 # `podman` in $PODMAN5_PATH is the same Podman, for programs that run it, such as heddle and Compose.
+# With HEDDLE_PODMAN=6, all of this is Podman 6, and PODMAN_MAJOR says so.
 
 PODMAN5_PATH=/run/podman5/bin
 PODMAN5_HOSTS=()
 
 need_podman5() {
-	[[ -e $PODMAN5_DIR/complete ]] || skip "no Podman 5: run tests/lib/bin/fetch podman-5"
+	[[ -e $PODMAN5_DIR/complete ]] || skip "no Podman $PODMAN_MAJOR: run tests/lib/bin/fetch podman-$PODMAN_MAJOR"
 	[[ -n $(ls /sys/fs/cgroup) ]] || skip "machine: no cgroups in /sys/fs/cgroup"
 }
 
 # podman5 HOST ARGUMENT…
 podman5() { on_host "$1" "$PODMAN5_PATH/podman" "${@:2}" 3>&- 4>&-; }
 
+# podman6_mount_cgroups HOST: Podman 6 refuses cgroups v1
+podman6_mount_cgroups() {
+	[[ $(on_host "$1" stat -f -c %T /sys/fs/cgroup) == cgroup2fs ]] || on_host "$1" mount -t cgroup2 cgroup2 /sys/fs/cgroup
+}
+
 # podman5_mount HOST: a private /etc and /dev/shm, and /sys of its own network with the machine's cgroups
 podman5_mount() {
 	host_mount_etc "$1"
 	host_mount_sys "$1"
+	((PODMAN_MAJOR < 6)) || podman6_mount_cgroups "$1"
 	on_host "$1" sh -ec '
 		mkdir -p /run/podman5/bin
 		mkdir -p /etc/containers

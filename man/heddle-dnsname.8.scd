@@ -67,8 +67,8 @@ the names of containers on the other hosts.
 	Upstream servers that precede _dnsServers_, with commas between them.
 
 *HEDDLE_CONTAINER_DNS* in CNI_ARGS
-	The container's own servers, as a comma-separated list of _PLACE_/_ADDRESS_. _PLACE_ is *internet*, *lan*, or *peer* for a container of the
-	network. Those that the network's restrictions allow replace all other servers; see _/usr/share/doc/heddle/podman.md_.
+	The container's own servers, as a comma-separated list of _PLACE_/_ADDRESS_. _PLACE_ is *internet*, *lan*, *host*, or *peer* for a container of
+	one of its networks. They replace all other servers, as far as an egress allow-list admits them; see _/usr/share/doc/heddle/podman.md_.
 
 # THE SERVER
 

@@ -192,8 +192,16 @@ answers() { [[ $(lookup "$1" wiki.example.org A at=169.254.53.53) == "NOERROR 19
 is_refused() { [[ $(lookup "$1" wiki.example.org A at=169.254.53.53) =~ ^(NXDOMAIN|SERVFAIL|REFUSED) ]]; }
 resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.'* ]]; }
 
+# container_name_server CONTAINER ADDRESS NUMBER: as name_server
+container_name_server() {
+	host_background a nsenter --target "${PLACE_PIDS[$1]}" --net "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/dns-$1" "$2=$3" >/dev/null 2>&1
+	disown
+	wait_for server_listens "$1" "$2"
+}
+server_listens() { [[ -n $(at "$1" ss -Hltn src "$2:53") ]]; }
+
 # bats test_tags=slow
-@test "Podman: --dns counts only for a server that the container could reach itself" {
+@test "Podman: --dns counts as given, until the network gets an egress list or becomes internal" {
 	need_podman5
 	start_hosts
 	podman5_host a
@@ -219,27 +227,30 @@ resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.
 	with_engines doctor --json | jq_true '[.[] | select(.check == "podman-dns").finding] | length == 1 and (.[0] | contains("127.0.0.9"))'
 
 	podman_container resolver apart --ip 10.83.0.53
-	host_background a nsenter --target "${PLACE_PIDS[resolver]}" --net "$PY_DIR/dns.py" serve "$BATS_TEST_TMPDIR/dns" 10.83.0.53=83 >/dev/null 2>&1
-	disown
-	podman5 a network create --driver heddle -o isolate=false open
-	podman_container visitor open --dns 10.83.0.53
-	wait_for answers visitor 83
+	container_name_server resolver 10.83.0.53 83
 	podman_container stranger office --dns 10.83.0.53
-	is_refused stranger
-	resolves_neighbour stranger plain
+	answers stranger 83
+	not connects stranger 10.83.0.53 53
 	podman_container neighbour apart --dns 10.83.0.53
-	answers neighbour 83
 	podman_container both office --network apart --dns 10.83.0.53
 	answers both 83
-	says 'container stranger resolves no outside names' doctor
-	[[ $output != *'container neighbour'* ]]
-	wait_for says 'does not let it reach its --dns 10.83.0.53' why stranger wiki.example.org:80
 	heddle a network update -o icc=false apart
-	says 'container neighbour resolves no outside names' doctor
+	answers neighbour 83
+	podman5 a network create --driver heddle -o no_default_route=true routeless
+	podman_container inside routeless --dns 10.99.0.53
+	answers inside 53
+	podman_container lost office --dns 127.0.0.10
+	says 'was started with --dns 127.0.0.10, and when queried' why lost wiki.example.org:80
 
 	heddle a network update --allow-egress internet office
 	is_refused app
 	is_refused own
+	is_refused stranger
+	resolves_neighbour stranger plain
+	says 'container stranger resolves no outside names' doctor
+	wait_for says 'does not let it reach its --dns 10.83.0.53' why stranger wiki.example.org:80
+	heddle a network update --allow-egress internet,lan office
+	answers stranger 83
 	heddle a network update --allow-egress internet,host:53/udp office
 	answers own 1
 	heddle a network update --allow-egress internet,10.99.0.53 office
@@ -250,24 +261,28 @@ resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.
 	not answers app 53
 }
 
-@test "Podman: --dns obeys the restrictions also while the networks have no bridges yet" {
+@test "Podman: --dns may name the host's stub or another network's container; under a list, only a usual or permitted server" {
 	need_podman5
 	start_hosts
 	podman5_host a
-	on_host b ip address add 10.99.0.53/24 dev eth0
-	name_server b 10.99.0.53 53
-	podman5 a network create --driver heddle --dns $OUTSIDE --subnet 10.81.0.0/24 office
-	podman5 a network create --driver heddle --dns $OUTSIDE --subnet 10.82.0.0/24 -o icc=false apart
-	podman5 a network create --driver heddle --dns $OUTSIDE --subnet 10.83.0.0/24 -o allow-egress=internet stack
-	podman5 a network create --driver heddle --dns $OUTSIDE -o no_default_route=true routeless
-	podman_container stranger office --dns 10.83.0.53
-	podman_container neighbour apart --dns 10.82.0.53
-	podman_container member stack --dns 10.83.0.53
-	podman_container inside routeless --dns 10.99.0.53
+	name_server a 127.0.0.1 1
+	podman5 a network create --driver heddle office
+	podman5 a network create --driver heddle --subnet 10.82.0.0/24 --internal inner
+	podman5 a network create --driver heddle -o allow-egress=internet stack
+	# These two start while the server's network has no bridge yet.
+	podman_container stranger stack --dns 10.82.0.53
+	podman_container app office --dns 127.0.0.1 --dns 10.82.0.53
+	podman_container resolver inner --ip 10.82.0.53 --dns $OUTSIDE
+	container_name_server resolver 10.82.0.53 82
+	podman_container member stack --network inner --dns 10.82.0.53
+	podman_container usual stack --dns $OUTSIDE --dns 127.0.0.1
+	answers app 82
+	answers member 82
+	answers usual 1
 	is_refused stranger
-	is_refused neighbour
-	says 'container inside resolves no outside names' doctor
-	[[ $output != *'container member'* ]]
+	is_refused resolver
+	# shellcheck disable=SC2046 # the step of NEWS.md
+	[[ $(podman5 a inspect --format '{{.Name}} {{.HostConfig.Dns}}' $(podman5 a ps -q)) == *'app [127.0.0.1 10.82.0.53]'* ]]
 }
 
 # bats test_tags=slow
@@ -282,9 +297,7 @@ resolves_neighbour() { [[ $(lookup "$1" "$2" A at=169.254.53.53) == 'NOERROR 10.
 	says "note     podman-dns: --dns $OUTSIDE (dns: in Compose) of the Podman container app has no effect" doctor
 	heddle a network update --allow-egress internet office
 
-	podman5 a rm --force --time 0 app
 	heddle a network update --dns-servers $OUTSIDE office
-	podman_container app office
 	answers app 7
 	with_engines doctor --json | jq_true 'all(.check != "podman-dns")'
 }

@@ -118,16 +118,19 @@ lan_gets() { [[ $(in_container a lan "$PY_DIR/addresses.py" tcp 192.168.77.1 808
 	[[ $(alice_podman5 inspect --format '{{.State.Status}}' db) == running ]]
 }
 
-@test "--dns counts on a network of the user's own" {
+@test "--dns counts on a network of the user's own, and not on one of the host" {
 	# The driver cannot see a database in alice's home, which is in /run here.
-	local podman=(alice_podman5 --root "$DIR/storage/root" --runroot /run/user/alice/other) zone
+	local podman=(alice_podman5 --root "$DIR/storage/root" --runroot /run/user/alice/other) zone hosts_zone
 	on_host a install -d -o alice "$DIR/storage"
 	busybox_import "${podman[@]}" import --quiet
 	"${podman[@]}" network create --driver heddle --subnet 10.73.0.0/24 asks
 	"${podman[@]}" run --detach --name db --network asks --dns 10.73.0.53 bb
 	zone=$("${podman[@]}" unshare --rootless-netns grep -r 10.73.0.2 /run/heddle/names)
-	"${podman[@]}" rm --force --time 0 db
-	[[ $zone == *servers=10.73.0.53* ]]
+	"${podman[@]}" network create --driver heddle -o network=web shared
+	"${podman[@]}" run --detach --name guest --network shared --dns 127.0.0.9 bb
+	hosts_zone=$(on_host a grep -r guest /run/heddle/names)
+	"${podman[@]}" rm --force --time 0 db guest
+	[[ $zone == *servers=10.73.0.53* && $hosts_zone != *servers=* ]]
 }
 
 @test "heddle's commands refer to Podman's namespaces for a network of the user's own" {

@@ -38,7 +38,8 @@ struct pools_use {
 
 struct pools_range {
 	struct ip_net supernet;
-	uint8_t subnet_len; /* prefix length of the subnets to allocate */
+	uint8_t subnet_len;	 /* prefix length of the subnets to allocate */
+	bool allocates_from_top; /* the last free subnet is chosen, not the first */
 };
 
 struct pools {
@@ -66,6 +67,8 @@ void subnet_pools_clear(struct pools *p);
  * Return: 0, or -EINVAL naming the line.
  */
 int subnet_pools_parse(struct pools *p, const char *text, const char *name, struct err *e);
+
+void subnet_pools_add(struct pools *p, const struct pools_range *pool);
 
 /* Add a pool of an engine's configuration, whose @base may have host bits.  Return: 0 or -EINVAL. */
 int subnet_pools_add_of_engine(struct pools *p, const char *base, const char *size, struct err *e);

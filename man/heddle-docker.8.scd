@@ -62,6 +62,9 @@ the plugin *heddle:swarm*, and removing the package removes it.
 # ADDRESSES
 
 With heddle's IPAM driver, a restarted container usually keeps its address. Its MAC address is random unless you set *--mac-address*.
+With *--ipam-driver heddle*, the subnet is chosen before heddle learns the options. So if dockerd has _default-address-pools_, a network without
+an address on the host, such as one with *gateway_mode=isolated*, needs *--subnet*.
+
 With *--ipam-driver heddle* and *--ip-range*, the default gateway is the subnet's first address. Docker's own IPAM and *heddle network create* take the range's first.
 The IPAM driver has one option, *--ipam-opt network=*_NAME_.
 

@@ -32,6 +32,10 @@ Options marked with + may be repeated. Boolean options accept a value, as in *--
 	Without that file, heddle uses dockerd's _default-address-pools_ or Podman's _default_subnet_pools_, if one is set. A network that Podman creates
 	uses only the latter.
 
+	dockerd sees only those subnets of heddle's as used to which the host has an IPv4 route. So a network whose bridge has no address does
+	not use dockerd's IPv4 pools, and IPv6 subnets come from a pool's far end. An IPv6 pool with fewer than 256 subnets is not used: the
+	network gets a unique local subnet or, if it does not masquerade IPv6, needs *--subnet*.
+
 	A *macvlan* network without a subnet gets its addresses from the LAN's DHCP server (*heddle-dhcp*(8)).
 
 *--update*

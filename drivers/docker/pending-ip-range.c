@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
@@ -31,7 +32,7 @@ int pending_ip_range_write(const struct ip_net *subnet, const char *range, struc
 	return 0;
 }
 
-const char *pending_ip_range_read(const struct ip_net *subnet, char buf[IP_NET_STRLEN])
+static const char *read_target(const struct ip_net *subnet, char buf[IP_NET_STRLEN])
 {
 	AUTO_FREE char *path = format_range_symlink_path(subnet);
 	const ssize_t n = readlink(path, buf, IP_NET_STRLEN - 1);
@@ -41,4 +42,18 @@ const char *pending_ip_range_read(const struct ip_net *subnet, char buf[IP_NET_S
 	buf[n] = '\0';
 
 	return buf;
+}
+
+const char *pending_ip_range_read(const struct ip_net *subnet, char buf[IP_NET_STRLEN])
+{
+	const char *target = read_target(subnet, buf);
+
+	return target && strcmp(target, PENDING_AUTOMATIC) != 0 ? target : nullptr;
+}
+
+bool pending_ip_range_is_automatic(const struct ip_net *subnet)
+{
+	char buf[IP_NET_STRLEN];
+
+	return strcmp(read_target(subnet, buf) ?: "", PENDING_AUTOMATIC) == 0;
 }

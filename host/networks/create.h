@@ -45,8 +45,9 @@ struct network_request {
 	bool deletes_existing_bridge; /* the bridge exists, but is deleted with the network */
 	bool dns_by_default;	      /* enable DNS, unless containers cannot reach the host */
 	bool already_has_containers;  /* it already has containers, so overlaps are tolerated */
-	bool may_span_cluster; /* it may become a cluster network: avoid all nodes' subnets */
-	bool dry_run;	       /* validate, and create nothing */
+	bool may_span_cluster;	 /* it may become a cluster network: avoid all nodes' subnets */
+	bool uses_dockerd_pools; /* out: its automatic subnets follow dockerd-pools.h */
+	bool dry_run;		 /* validate, and create nothing */
 	enum creator creator;
 	const char *docker_network_id; /* with CREATOR_DOCKER; borrowed */
 };

@@ -6,7 +6,7 @@
 # Host a runs the engine.  Host b is its router, and has the name servers.
 #
 # covers: drivers/podman/container-dns.* tests/e2e/engines/engine-settings.tsv
-# covers: host/why/engine-resolver-files.* host/networks/{containers-conf,podman-isolation}.* cli/doctor/{option-labels,podman-dns,quadlet}.*
+# covers: host/why/engine-resolver-files.* host/networks/{containers-conf,dockerd-pools,podman-isolation}.* cli/doctor/{option-labels,podman-dns,quadlet}.*
 
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # bats runs each test in a subshell; PLACE_PIDS is an array of traffic.bash; the libraries set them
 
@@ -128,24 +128,88 @@ web_server() {
 	wait_for_server tcp 80 at "$1"
 }
 
-@test "Docker: with an IPv6 pool, its next networks work beside one that the command has created" {
-	local fault='heddle and dockerd take the same subnet from an IPv6 pool of daemon.json'
+subnets() { heddle a network inspect "$1" | jq -r '[.[0].IPAM.Config[].Subnet] | join(" ")'; }
+
+# dockerd_has_pools IPV4-BASE IPV6-BASE: for subnets of /24 and /64
+dockerd_has_pools() {
 	need_dockerd
 	host_start a b
-	on_host a tee /run/daemon.json <<<'{"default-address-pools": [{"base": "172.28.0.0/16", "size": 24}, {"base": "fd28::/48", "size": 64}]}'
+	on_host a tee /run/daemon.json <<<"{\"default-address-pools\": [{\"base\": \"$1\", \"size\": 24}, {\"base\": \"$2\", \"size\": 64}]}"
 	docker_host a --config-file /run/daemon.json
+}
+
+@test "Docker: with an IPv6 pool, its next networks work beside one that the command has created" {
+	dockerd_has_pools 172.28.0.0/16 fd28::/48
 	(($(docker_major a) >= 27)) || skip "this Docker forwards no published port to a container's IPv6 address"
 	heddle a network create --ipv6 proxy
 	wait_for docker_has a proxy
 	web_server proxy -p 8080:80
 	assert_ipv6_port_leads_to 8080 proxy
 
-	known_fault "$fault, so Docker cannot create a heddle network" '*Pool overlaps*' network_new a blog --ipv6
+	network_new a blog --ipv6
 	docker a network create --ipv6 shop
 	web_server shop -p 8081:80
-	known_fault "$fault, so a published port leads to another container" 'the port of shop leads to proxy' \
-		assert_ipv6_port_leads_to 8081 shop
+	assert_ipv6_port_leads_to 8081 shop
 	assert_ipv6_port_leads_to 8080 proxy
+	[[ $(subnets proxy) == '172.28.'*' fd28:0:0:ffff::/64' ]]
+}
+
+@test "Docker: a network without a route, or with a small IPv6 pool, gets no subnet that dockerd could give out again" {
+	local isolated=(--internal -o gateway_mode=isolated) routed=(--ipv6 -o com.docker.network.bridge.gateway_mode_ipv6=routed)
+	dockerd_has_pools 10.48.0.0/16 2001:db8:0:80::/57
+	heddle a network create "${isolated[@]}" vault
+	[[ $(subnets vault) == 10.49.0.0/20 ]]
+	heddle a network create --internal back
+	[[ $(subnets back) == 10.48.*.0/24 ]]
+	fails_with 'dockerd could give it out again; choose one outside those pools with --subnet' \
+		docker a network create -d heddle --ipam-driver heddle "${isolated[@]}" safe
+	network_new a safe --ipam-driver heddle "${isolated[@]}" --subnet 10.60.0.0/24
+	network_new a known "${isolated[@]}"
+
+	heddle a network create --ipv6 masqueraded
+	[[ $(subnets masqueraded) == 10.48.*' fd'*/64 ]]
+	fails_with "2001:db8:0:80::/57 of dockerd's default-address-pools has fewer than 256 subnets" \
+		heddle a network create "${routed[@]}" site
+	fails_with 'fewer than 256 subnets' heddle a network create --ipv6 -o com.docker.network.bridge.enable_ip_masquerade=false site
+	fails_with 'fewer than 256 subnets' docker a network create -d heddle --ipam-driver heddle "${routed[@]}" site
+	heddle a network create "${routed[@]}" --subnet 2001:db8:0:1::/64 site
+	[[ $(subnets site) == *2001:db8:0:1::/64* ]]
+	capture heddle a doctor
+	[[ $out != *dockerd* ]]
+}
+
+# bats test_tags=slow
+@test "Docker: routed IPv6 keeps the site's prefix, and is answered" {
+	local routed=(--ipv6 -o com.docker.network.bridge.gateway_mode_ipv6=routed)
+	dockerd_has_pools 172.28.0.0/16 2001:db8:0:100::/56
+	on_host b ip route add 2001:db8:0:100::/56 via "$(host_ip6 a)"
+	heddle a network create "${routed[@]}" site
+	wait_for docker_has a site
+	network_new a second --ipam-driver heddle "${routed[@]}"
+	wait_for heddle a network inspect second
+	[[ $(subnets site) == *' 2001:db8:0:1ff::/64' && $(subnets second) == *' 2001:db8:0:1fe::/64' ]]
+	web_server site
+	listen b 90
+	wait_for connects site "$(host_ip6 b)" 90
+	[[ $(connect site "$(host_ip6 b)" 90) == *2001:db8:0:1ff::2* ]]
+}
+
+@test "Docker: doctor names a subnet that dockerd may give out, or has, and its advice cures that" {
+	local said
+	dockerd_has_pools 172.28.0.0/16 fd28::/48
+	# The subnets that 3.1.0 chose.  The step of NEWS.md follows.
+	heddle a network create --ipv6 --subnet fd28::/64 proxy
+	heddle a network create --internal -o gateway_mode=isolated --subnet 172.28.200.0/24 vault
+	said=$(heddle a doctor)
+	[[ $said == *'dockerd may give fd28::/64 of proxy to another network'* && $said == *'dockerd may give 172.28.200.0/24 of vault'* ]]
+	docker a network create --ipv6 --subnet fd28::/64 shop
+	capture heddle a doctor
+	[[ $out == *"fd28::/64 of proxy overlaps with fd28::/64 of Docker's bridge br-"*'Remove the network proxy, and create it again'* ]]
+	heddle a network rm proxy vault
+	heddle a network create --ipv6 proxy
+	heddle a network create --internal -o gateway_mode=isolated --subnet 10.60.0.0/24 vault
+	said=$(heddle a doctor)
+	[[ $said != *proxy* && $said != *vault* ]]
 }
 
 # new_subnet NAME [OPTION…]: creates a network through Podman

@@ -93,6 +93,26 @@ static void configured_pools_replace_the_defaults(void **state)
 	assert_pick(&p, AF_INET6, 0, "fd00:9::/64");
 }
 
+static void a_pool_can_be_used_from_its_end(void **)
+{
+	AUTO(subnet_pools_clear) struct pools p = default_pools();
+	const struct pools_range pool = { .supernet = net_of("fd00:9::/56"),
+					  .subnet_len = 64,
+					  .allocates_from_top = true };
+	struct ip_net net;
+
+	subnet_pools_add(&p, &pool);
+	assert_pick(&p, AF_INET6, 0, "fd00:9:0:ff::/64");
+	assert_pick(&p, AF_INET6, 60, "fd00:9:0:f0::/60");
+	mark_used(&p, "fd00:9:0:ff::1/128", true, 0);
+	assert_pick(&p, AF_INET6, 0, "fd00:9:0:fe::/64");
+	mark_used(&p, "fd00:9:0:80::/57", true, 0);
+	assert_pick(&p, AF_INET6, 0, "fd00:9:0:7f::/64");
+	assert_pick(&p, AF_INET6, 120, "fd00:9:0:7f:ffff:ffff:ffff:ff00/120");
+	mark_used(&p, "fd00:9::/57", true, 0);
+	assert_int_equal(subnet_pools_pick(&p, AF_INET6, 0, &net, &err), -ENOSPC);
+}
+
 static void an_invalid_pool_line_is_reported(void **state)
 {
 	static const char *const bad[][2] = {
@@ -305,6 +325,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(default_pools_avoid_those_of_the_engines),
 		cmocka_unit_test(configured_pools_replace_the_defaults),
+		cmocka_unit_test(a_pool_can_be_used_from_its_end),
 		cmocka_unit_test(an_invalid_pool_line_is_reported),
 		cmocka_unit_test(the_first_free_pool_is_used),
 		cmocka_unit_test(a_pool_that_overlaps_a_used_subnet_is_skipped),

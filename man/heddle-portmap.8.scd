@@ -234,16 +234,19 @@ A new TCP connection that exceeds a limit is reset, and the relay logs that at m
 A new UDP flow that exceeds a limit replaces the least recently used flow. UDP flows expire after 90 idle seconds, or as soon as their
 port is mapped elsewhere.
 
-If another tool's DNAT rule sends an IPv6 client to a published port of the host itself, the first such client is reset. Later ones
-reach the host's own listener, as they do over IPv4.
+## Redirected clients
+
+If another tool's DNAT rule leads an outside client to a published port of the host itself, the client is relayed at a user's port. It is also relayed at
+a mapping with *inputRules*, unless the network enforces an ingress allow-list. At other ports it reaches the host's own listener, but it may be
+refused if the port has *relay* "force" or *relayLenient* while another has *inputRules*. Except at a user's port, the first such TCP client over IPv6 may be reset.
 
 ## Processes
 
 One relay serves all ports on a host. Under
 systemd the relay runs as the service _heddle-ports_, or for rootless Podman in the user's scope _heddle-ports-N.scope_.
 
-The relay listens on port 14, which IANA has not assigned, at four addresses that are not on any interface: 169.254.53.54, 169.254.53.55,
-fd53:6865:6464:6c65::54 and fd53:6865:6464:6c65::55. While the relay runs, no other program can bind port 14 on all addresses. Docker and Podman
+The relay listens on port 14, which IANA has not assigned, at six addresses that are not on any interface: 169.254.53._N_ and
+fd53:6865:6464:6c65::_N_, where _N_ is 54, 55 or 57. While the relay runs, no other program can bind port 14 on all addresses. Docker and Podman
 therefore cannot publish that port, although *heddle attach* can. If the relay is idle, *systemctl stop heddle-ports* frees the port.
 
 # FILES

@@ -65,7 +65,7 @@ struct flow *flow_find_over_limit(const struct flows *flows, const struct flow *
 	for (struct flow *f = TAILQ_FIRST(&flows->list); f; f = TAILQ_NEXT(f, list)) {
 		int group = SAME_SIDE;
 
-		if (f->id.from_outside != id->from_outside)
+		if (is_from_outside(&f->id) != is_from_outside(id))
 			continue;
 		if (f->user == new_flow->user)
 			group = find_common_group(id, &f->id);
@@ -74,7 +74,7 @@ struct flow *flow_find_over_limit(const struct flows *flows, const struct flow *
 			n[group]++;
 		}
 	}
-	for (int group = id->from_outside ? SAME_ADDRESS : SAME_SIDE; group < N_GROUPS; group++)
+	for (int group = is_from_outside(id) ? SAME_ADDRESS : SAME_SIDE; group < N_GROUPS; group++)
 		if (n[group] >= flows->max_flows_per_side * shares[group] / 8)
 			return oldest[group];
 

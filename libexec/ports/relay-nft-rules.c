@@ -126,7 +126,8 @@ static bool read_published_links(struct rules *rules, struct published_links cur
 					      record_published_port_owner, &current, NULL);
 	if (current.n_containers > 0)
 		rules->keeps_users_until_ms = clock_ms() + ROOTLESS_TIMEOUT_S * INT64_C(1000);
-	rules->has_input_ports = current.n_containers > 0 || has_host_only_port(rules->nft);
+	rules->has_host_only_ports = has_host_only_port(rules->nft);
+	rules->has_input_ports = current.n_containers > 0 || rules->has_host_only_ports;
 	while (nft_should_retry(&result, &tries, NULL)) {
 		result = nft_dump_elems(rules->nft, &ruleset_publishing_ips4,
 					record_published_port_owner, &current, NULL);
@@ -208,6 +209,11 @@ static bool lacks_route_localnet(struct rules *rules)
 	}
 
 	return lacks;
+}
+
+void relay_rules_select_redirected_clients(struct rules *rules)
+{
+	toggle_nft_flag_set(rules, &ruleset_redirected_relay_protos, rules->has_host_only_ports);
 }
 
 void relay_rescan_forward_filter(struct rules *rules)
@@ -321,6 +327,7 @@ int relay_rules_reconcile(struct rules *rules, struct err *e)
 	if (result == 0)
 		result = relay_rules_ensure_chains(rules, e);
 	toggle_nft_flag_set(rules, &ruleset_loopback_relay_protos, rules->relays_localhost);
+	relay_rules_select_redirected_clients(rules);
 
 	return result;
 }
@@ -331,6 +338,7 @@ void relay_rules_remove(struct rules *rules)
 
 	nft_begin_batch(&b, rules->nft, 0);
 	nft_flush_set(&b, &ruleset_loopback_relay_protos);
+	nft_flush_set(&b, &ruleset_redirected_relay_protos);
 	nft_flush_set(&b, &ruleset_admin_filtered_protos);
 	(void)nft_commit(&b, NULL);
 	steering_detach(&rules->sk_lookup_steering);

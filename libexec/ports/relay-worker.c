@@ -71,12 +71,13 @@ static void on_listener_readable(struct ev_loop *, ev_io *io, int)
 {
 	struct worker *w = io->data;
 	const ptrdiff_t i = io - w->listeners;
+	const enum origin origin = (enum origin)(i / LISTENERS_PER_ORIGIN);
 
 	close_flows_after_idle(w);
 	if (i & LISTENER_UDP)
-		udp_relay_forward_datagram(w, io->fd, i & LISTENER_OUTSIDE);
+		udp_relay_forward_datagram(w, io->fd, origin);
 	else
-		tcp_relay_accept_client(w, (int)i, i & LISTENER_OUTSIDE);
+		tcp_relay_accept_client(w, (int)i, origin);
 }
 
 static void start_relay_listeners(struct worker *w)

@@ -22,16 +22,21 @@ static bool set_int_sockopt(int fd, int level, int name, int value)
 
 static union address make_listener_sockaddr(int i)
 {
-	const bool outside = i & LISTENER_OUTSIDE;
+	static const struct {
+		const char *ip4, *ip6;
+	} addresses[N_ORIGINS] = {
+		[ORIGIN_HOST] = { RULESET_RELAY4, RULESET_RELAY6 },
+		[ORIGIN_OUTSIDE] = { RULESET_RELAY_OUTSIDE4, RULESET_RELAY_OUTSIDE6 },
+		[ORIGIN_REDIRECT] = { RULESET_RELAY_REDIRECTED4, RULESET_RELAY_REDIRECTED6 },
+	};
+	const int origin = i / LISTENERS_PER_ORIGIN;
 	union address addr = { .ip6 = { .sin6_port = htons(RULESET_RELAY_PORT) } };
 
 	addr.any.sa_family = i & LISTENER_IP6 ? AF_INET6 : AF_INET;
 	if (i & LISTENER_IP6)
-		(void)inet_pton(AF_INET6, outside ? RULESET_RELAY_OUTSIDE6 : RULESET_RELAY6,
-				&addr.ip6.sin6_addr);
+		(void)inet_pton(AF_INET6, addresses[origin].ip6, &addr.ip6.sin6_addr);
 	else
-		(void)inet_pton(AF_INET, outside ? RULESET_RELAY_OUTSIDE4 : RULESET_RELAY4,
-				&addr.ip4.sin_addr);
+		(void)inet_pton(AF_INET, addresses[origin].ip4, &addr.ip4.sin_addr);
 
 	return addr;
 }

@@ -229,16 +229,15 @@ static struct udp_flow *find_udp_flow(struct worker *w, const struct flow_id *id
 	for (struct flow *f = TAILQ_FIRST(&w->udp_flows.list); f; f = TAILQ_NEXT(f, list))
 		if (is_same_address(&f->id.client, &id->client) &&
 		    is_same_address(&f->id.original_dst, &id->original_dst) &&
-		    f->id.from_outside == id->from_outside &&
-		    f->id.ingress_ifindex == id->ingress_ifindex)
+		    f->id.origin == id->origin && f->id.ingress_ifindex == id->ingress_ifindex)
 			return (struct udp_flow *)f;
 
 	return NULL;
 }
 
-void udp_relay_forward_datagram(struct worker *w, int listener, bool outside)
+void udp_relay_forward_datagram(struct worker *w, int listener, enum origin origin)
 {
-	struct flow_id id = { .proto = IPPROTO_UDP, .from_outside = outside };
+	struct flow_id id = { .proto = IPPROTO_UDP, .origin = origin };
 	alignas(struct cmsghdr) char control[256];
 	struct iovec iov = { w->buffer, sizeof(w->buffer) };
 	struct msghdr msg = { &id.client, sizeof(id.client), &iov, 1, control, sizeof(control) };

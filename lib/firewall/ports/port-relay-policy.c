@@ -223,8 +223,8 @@ static int get_interface_name(struct nl *route_nl, int index, const struct ip_ad
 static int check_network_policies(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
 				  const struct ip_addr *ip, bool marks_clients)
 {
-	/* The chain `ports` sees neither link-local clients nor broadcasts. */
-	const bool is_tested = marks_clients && !ip_is_link_local(&c->src) &&
+	/* The chain `ports` sees no redirected or link-local clients, and no broadcasts. */
+	const bool is_tested = marks_clients && !c->is_redirected && !ip_is_link_local(&c->src) &&
 			       route_is_local_address(route_nl, &c->dst, NULL) > 0;
 	char iifname[IFNAMSIZ], oifname[IFNAMSIZ];
 	int r;
@@ -353,6 +353,9 @@ int relay_find_container_target(struct nl *nft, struct nl *route_nl, const struc
 	struct published_port port = { 0 };
 	int r = find_published_port(nft, c, &port);
 
+	/* DNAT does not translate a client twice, and the relay must not do so in its place. */
+	if (r > 0 && c->is_redirected && !port.is_host_only)
+		r = 0;
 	if (r <= 0)
 		return r < 0 ? r : find_users_target(nft, route_nl, c, ret);
 	target = parse_port_target(&port.elem);

@@ -31,6 +31,8 @@ struct relay_client {
 	bool container_refused_ipv6;
 	/* for a diagnosis: judge the client as if the port had "relay": "auto" */
 	bool assumes_relay_auto;
+	/* another tool's DNAT rule has led it to @dst and @published_port */
+	bool is_redirected;
 };
 
 struct relay_target {

@@ -20,15 +20,15 @@
 #define TEXT(number)  #number
 #define NUMBER(macro) TEXT(macro)
 
-/* Neither replies to the host's or containers' own packets, nor what any tool has translated. */
-#define INBOUND "ct direction original ct status ! dnat jump relay_select"
+/* No replies to the host's or containers' own packets. */
+#define INBOUND "ct direction original jump relay_select"
 
 /* A SYN is "established" if conntrack still has a connection with its ports that the server reset. */
 static const struct nft_rule relay[] = {
 	{ "known connections have their sockets", "tcp flags ! syn ct state established return" },
 	/* Also in `forward`, but that chain may still be of an older layout. */
 	RULESET_RELAY_GUARD,
-	{ "inbound, and not translated", INBOUND },
+	{ "inbound", INBOUND },
 	{ 0 },
 };
 
@@ -53,6 +53,7 @@ static const struct nft_rule relay_bridged[] = {
 static const struct nft_rule relay_select[] = {
 	{ "left to a program", "ip daddr . meta l4proto . th dport @hostown4 return" },
 	{ "left to a program", "ip6 daddr . meta l4proto . th dport @hostown6 return" },
+	{ "translated", "ct status dnat goto relay_redirect" },
 	{ "IPv4 that is left to the input rules",
 	  "ip daddr != 127.0.0.0/8 meta l4proto . th dport @forced4 iifname != lo "
 	  "iifname != @internal fib daddr type local jump relayed_outside" },
@@ -93,6 +94,28 @@ static const struct nft_rule relay_outside[] = {
 	{ 0 },
 };
 
+#define REDIRECTED " fib daddr type local jump relayed_redirect"
+
+/*
+ * A port that obeys the input rules stands for a program of the host, which another tool's DNAT rule can lead
+ * to.  Other ports can be forced too, and the relay refuses their clients, so only a host with the former takes any.
+ */
+static const struct nft_rule relay_redirect[] = {
+	{ "no port obeys the input rules", "meta l4proto != @redirects return" },
+	{ "from this host", "iifname lo return" },
+	{ "nothing leaves an internal network", "iifname @internal return" },
+	{ "DNS queries of containers", "ip daddr 169.254.53.53 return" },
+	{ "DNS queries of containers", "ip6 daddr " RULESET_HELPERS6 " return" },
+	{ "port of one address", "ip daddr . meta l4proto . th dport @hostforced4" REDIRECTED },
+	{ "port of any address",
+	  "ip daddr != 127.0.0.0/8 meta l4proto . th dport @forced4" REDIRECTED },
+	{ "port of one address", "ip6 daddr . meta l4proto . th dport @hostforced6" REDIRECTED },
+	{ "port of any address", "meta nfproto ipv6 meta l4proto . th dport @forced6" REDIRECTED },
+	{ 0 },
+};
+
+static const struct nft_rule relayed_redirect[] = { RULESET_RELAY_TPROXY(RULESET_RELAY_REDIRECTED),
+						    { 0 } };
 static const struct nft_rule relayed[] = { RULESET_RELAY_TPROXY(RULESET_RELAY), { 0 } };
 static const struct nft_rule relayed_outside[] = { RULESET_RELAY_TPROXY(RULESET_RELAY_OUTSIDE),
 						   { 0 } };
@@ -148,8 +171,10 @@ static const struct ruleset_chain chains[] = {
 	{ HOOK(relay_bridged, "filter", PRE_ROUTING, NF_IP_PRI_FIRST) },
 	{ CHAIN(relay_select) },
 	{ CHAIN(relay_outside) },
+	{ CHAIN(relay_redirect) },
 	{ CHAIN(relayed) },
 	{ CHAIN(relayed_outside) },
+	{ CHAIN(relayed_redirect) },
 	/* Before other tools masquerade. */
 	{ HOOK(relay_source, "nat", POST_ROUTING, NF_IP_PRI_NAT_SRC - 10) },
 };

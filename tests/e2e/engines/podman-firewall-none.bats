@@ -134,6 +134,26 @@ why() { capture on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$H
 	[[ -z $(ask TCP 8080 $stranger) ]]
 }
 
+@test "a redirected client is relayed, but only while the network has no ingress list" {
+	local proto
+	podman5 a network create --driver heddle --ipv6 web
+	server app web -p 8080:80 -p 8080:80/udp -p 8082:90 -p 8082:90/udp
+	on_host a nft 'add chain inet own redirects { type nat hook prerouting priority dstnat; }
+		add rule inet own redirects meta l4proto { tcp, udp } th dport 80 redirect to 8080
+		add rule inet own redirects meta l4proto { tcp, udp } th dport 90 redirect to 8082'
+	not connects b "$A" 80
+	allow 8080-8082
+	wait_for connects b "$A" 80
+	[[ $(connect b "$A" 80) == "$B to "* && $(connect b "$A" 80 udp) == "$B" ]]
+	[[ $(connect b "$A6" 80) == "$(host_ip6 b) to "* && $(connect b "$A6" 80 udp) == "$(host_ip6 b)" ]]
+	echo_in "${PLACE_PIDS[app]}" 90
+	for proto in tcp udp; do flow_start $proto $proto "$B" "$A" 90 on_host b; done
+
+	heddle a network update --allow-ingress 198.51.100.7/32 web
+	for proto in tcp udp; do wait_for flow_is_cut $proto; done
+	(($(count_answers b 80 "$A" "$A6") == 0))
+}
+
 # bats test_tags=slow
 @test "IPv6 clients obey the input rules, also if the container has two networks, and an internal network stays closed" {
 	podman5 a network create --driver heddle --ipv6 one

@@ -68,6 +68,9 @@ lan_gets() { [[ $(in_container a lan "$PY_DIR/addresses.py" tcp 192.168.77.1 808
 	[[ $(alice_podman5 run --rm --network web bb nc -w 20 db 80) == 10.90.0.*" to $ip" ]]
 	# Podman proxies connections until heddle-users has seen it listen.
 	wait_for lan_gets "192.168.77.9 to $ip"
+	on_host a iptables -t nat -A PREROUTING -i lan0 -p tcp --dport 80 -j REDIRECT --to-port 8080
+	lan_sees "192.168.77.9 to $ip" 192.168.77.9 80
+	on_host a iptables -t nat -F PREROUTING
 	# The user can ask about their own ports, and about no others.
 	on_host a ip route add default via 192.168.77.9
 	[[ $(as alice heddle why :8080) == 'It connects'*db.alice.users* ]]

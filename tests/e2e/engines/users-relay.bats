@@ -25,6 +25,8 @@ setup() {
 teardown() {
 	flows_end
 	on_host a nft 'table inet site; delete table inet site'
+	on_host a sh -c 'iptables -t nat -F PREROUTING; ip6tables -t nat -F PREROUTING'
+	[[ $BATS_TEST_DESCRIPTION != *'ingress list'* ]] || heddle a network update --opt-rm allow-ingress dual
 	users_clean
 }
 
@@ -132,6 +134,64 @@ echo_flows() {
 		done
 		is_seen 192.168.77.9
 	done
+}
+
+# redirect_port_80: the lines of rootless.md, for both protocols
+redirect_port_80() {
+	local lines
+	lines=$(grep -P '^\tip6?tables .* REDIRECT ' "$TOP_DIR/docs/rootless.md" | sed 's/eth0/lan0/; p; s/tcp/udp/')
+	on_host a sh -ec "$lines"
+	[[ $(on_host a iptables-save -t nat) == *REDIRECT* ]]
+}
+
+@test "behind a redirect the container sees its clients, the ingress list decides, and a DNAT to elsewhere keeps its server" {
+	local source proto
+	publish
+	redirect_port_80
+	for source in 192.168.77.9 fd00:77::9; do is_seen $source 80; done
+
+	answers on_host a -- 8081
+	on_host a iptables -t nat -I PREROUTING -s 192.168.77.8 -p tcp --dport 8080 -j REDIRECT --to-port 8081
+	lan_sees '192.168.77.8 to 192.168.77.1' 192.168.77.8 8080
+
+	heddle a network update --allow-ingress 192.168.77.9/32,fd00:77::9/128 dual
+	for source in 192.168.77. fd00:77::; do
+		for proto in tcp udp; do wait_for lan_sees refused ${source}8 80 $proto; done
+		is_seen ${source}9 80
+	done
+}
+
+# bats test_tags=slow
+@test "behind a redirect ufw decides by the published port, and an internal network's container must join the other" {
+	type -P ufw >/dev/null || skip "ufw is not installed"
+	on_host a ip netns add inner
+	heddle a attach --network inner inner
+	in_container a inner ip route replace default via 10.97.0.1
+	publish
+	on_host a nft 'table inet site { chain arriving { type nat hook prerouting priority dstnat; tcp dport 80 redirect to 8080; }; }'
+	[[ $(in_container a inner "$PY_DIR/addresses.py" tcp 10.97.0.1 80 0.5) == nothing ]]
+	heddle a attach --network dual --ifname eth1 inner
+	[[ $(in_container a inner "$PY_DIR/addresses.py" tcp 10.94.0.1 80 10) == '192.0.0.8 to '* ]]
+	on_host a ufw --force reset
+	on_host a ufw --force enable
+	lan_sees silence 192.168.77.9 80
+	on_host a ufw allow 8080
+	lan_sees '192.168.77.9 to 10.94.0.*' 192.168.77.9 80
+	on_host a ufw --force reset
+}
+
+# bats test_tags=slow
+@test "behind a redirect a container with its own VPN answers the clients whose subnet it routes through its gateway" {
+	local pid
+	bare pid alice
+	as alice heddle attach --network web --name vpn -p 8080:80 "$pid"
+	answers on_host a nsenter --target "$pid" --net -- 80
+	redirect_port_80
+	wait_for lan_sees '192.168.77.9 to 10.90.0.*' 192.168.77.9 80
+	on_host a nsenter --target "$pid" --net -- sh -ec 'ip link add tun0 up type veth peer name far; ip link set far up; ip route replace default dev tun0'
+	lan_sees silence 192.168.77.9 80
+	on_host a nsenter --target "$pid" --net -- ip route add 192.168.77.0/24 via 10.90.0.1
+	lan_sees '192.168.77.9 to 10.90.0.*' 192.168.77.9 80
 }
 
 @test "while the relay is dead the user's proxy serves nobody else, and heddle-users starts it again" {

@@ -103,7 +103,7 @@ load_back() {
 # heddle-ports
 unused() {
 	in_ns host nft -j list ruleset | jq -r '.nftables[] | .set // .map // empty
-		| select(.table == "heddle" and .elem == null and (.name | test("^(podman|spanning|ways|detour|filtered|zoned|[ie][0-9a-f]{14}_)") | not)).name'
+		| select(.table == "heddle" and .elem == null and (.name | test("^(podman|spanning|ways|detour|filtered|redirects|zoned|[ie][0-9a-f]{14}_)") | not)).name'
 }
 
 @test "a ruleset with every feature in use is unchanged by an nft save and load" {

@@ -6,9 +6,13 @@
 #include <string.h>
 
 #include "cli/doctor/doctor.h"
+#include "host/base/paths.h"
+#include "host/networks/compose-hash.h"
 #include "host/networks/ownership.h"
 #include "host/networks/docker-options.h"
 #include "host/networks/option-labels.h"
+#include "host/networks/podman-mirror.h"
+#include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/docker/engine-network.h"
 #include "lib/network/driver-options.h"
@@ -86,21 +90,26 @@ void option_labels_check_docker_entry(struct doctor *d, const struct engine_netw
 
 static void check_network_labels(struct doctor *d, const struct network *net)
 {
-	bool has_option_label = false;
-
 	for (size_t i = 0; i < net->labels.count; i++) {
 		const struct network_pair *label = &net->labels.items[i];
 		const char *option = option_label_get_option(label->key);
 
-		has_option_label |= option != NULL;
 		if (option &&
 		    driver_options_check_applied(net, option, label->value, NULL) == -EEXIST)
 			doctor_report(d, CAUSE_LABEL_NOT_APPLIED, net->name, option, label->value);
 	}
-	/* One such label shows that the user knows about them. */
-	if (!has_option_label && ownership_get_network_creator(net) == CREATOR_PODMAN &&
-	    network_pairs_get(&net->labels, COMPOSE_NETWORK_LABEL))
-		doctor_report(d, CAUSE_COMPOSE_OPTIONS_DROPPED, net->name);
+}
+
+/* Report if the driver would refuse to create Podman's network @name again. */
+static void check_compose_network(struct doctor *d, const char *name)
+{
+	AUTO_JSON json_t *doc = podman_mirror_load_file(d->host_conf->podman_network_dir, name);
+	const enum compose_verdict verdict = compose_check_network(doc, COMPOSE_STORED);
+
+	if (verdict == COMPOSE_NO_LABEL)
+		doctor_report(d, CAUSE_COMPOSE_OPTIONS_DROPPED, name);
+	else if (verdict == COMPOSE_OTHER_HASH)
+		doctor_report(d, CAUSE_COMPOSE_HASH_DIFFERS, name);
 }
 
 static void check_podman_native_labels(struct doctor *d, const struct network *net)
@@ -121,7 +130,11 @@ void option_labels_check_networks(struct doctor *d)
 
 		if (!net->config_only && ownership_get_network_creator(net) != CREATOR_DOCKER)
 			check_network_labels(d, net);
+		if (net->origin == NETWORK_PODMAN)
+			check_compose_network(d, net->name);
 	}
+	for (size_t i = 0; i < d->store.heddle_name_by_podman_name.count; i++)
+		check_compose_network(d, d->store.heddle_name_by_podman_name.items[i].key);
 	for (size_t i = 0; i < d->store.n_netavark_networks; i++)
 		check_podman_native_labels(d, &d->store.netavark_networks[i]);
 }

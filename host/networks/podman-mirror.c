@@ -62,7 +62,7 @@ static char *format_backup_dir(const struct host_conf *host_conf)
 	return xasprintf("%s/podman", host_conf->state_dir);
 }
 
-static json_t *load_podman_network(const char *dir, const char *name)
+json_t *podman_mirror_load_file(const char *dir, const char *name)
 {
 	AUTO_FREE char *path = xasprintf("%s/%s.json", dir, name);
 
@@ -144,7 +144,7 @@ static void write_podman_mirror(const struct host_conf *host_conf, const struct 
 				const char *name)
 {
 	AUTO_JSON json_t *wanted = format_podman_mirror_json(net, name),
-			 *existing = load_podman_network(host_conf->podman_network_dir, name);
+			 *existing = podman_mirror_load_file(host_conf->podman_network_dir, name);
 
 	/* `podman network update` owns this list. */
 	(void)json_object_set(wanted, "network_dns_servers",
@@ -171,7 +171,7 @@ void podman_mirror_remove_network(const struct host_conf *host_conf, const char 
 
 	if (!host_conf->podman_network_dir)
 		return;
-	doc = load_podman_network(host_conf->podman_network_dir, name);
+	doc = podman_mirror_load_file(host_conf->podman_network_dir, name);
 	target_network = doc ? netavark_get_joined_network(doc) : NULL;
 	if (target_network && strcmp(target_network, name) == 0)
 		delete_podman_network(host_conf->podman_network_dir, name);
@@ -186,7 +186,7 @@ static void delete_stale_podman_mirror(const struct host_conf *host_conf, const 
 	if (store_network_by_name_or_alias(s, target_network) ||
 	    store_may_have_unreadable(s, target_network))
 		return;
-	doc = load_podman_network(host_conf->podman_network_dir, name);
+	doc = podman_mirror_load_file(host_conf->podman_network_dir, name);
 	if (is_podman_mirror(doc))
 		delete_podman_network(host_conf->podman_network_dir, name);
 }
@@ -205,7 +205,7 @@ static void update_podman_network_backup(const struct host_conf *host_conf,
 {
 	AUTO_FREE char *dir = format_backup_dir(host_conf);
 	AUTO_JSON json_t *doc = config_file_load(AT_FDCWD, net->conflist_path),
-			 *copy = load_podman_network(dir, net->name);
+			 *copy = podman_mirror_load_file(dir, net->name);
 
 	if (doc && !json_equal(doc, copy))
 		save_podman_network(dir, net->name, doc, true);
@@ -247,7 +247,7 @@ static json_t *load_removed_network(const struct host_conf *host_conf, const cha
 
 	if (access(original, F_OK) == 0)
 		return NULL;
-	return load_podman_network(dir, name);
+	return podman_mirror_load_file(dir, name);
 }
 
 static void restore_network_if_referenced(struct references *refs, const char *dir,
@@ -340,7 +340,7 @@ int podman_mirror_sync_networks(const struct host_conf *host_conf, struct err *e
 /* Whether the name of @net means another network to Podman. */
 static bool is_name_taken(const struct host_conf *host_conf, const struct network *net)
 {
-	AUTO_JSON json_t *doc = load_podman_network(host_conf->podman_network_dir, net->name);
+	AUTO_JSON json_t *doc = podman_mirror_load_file(host_conf->podman_network_dir, net->name);
 
 	if (!doc)
 		return false;

@@ -12,9 +12,14 @@
 #ifndef NETWORKS_PODMAN_MIRROR_H
 #define NETWORKS_PODMAN_MIRROR_H
 
+#include <jansson.h>
+
 struct host_conf;
 struct err;
 struct network;
+
+/* Return: the file of Podman's network @name in @dir, owned by the caller; NULL if it cannot be read. */
+json_t *podman_mirror_load_file(const char *dir, const char *name);
 
 /* Write the mirror, unless Podman has a network of its own by that name. */
 void podman_mirror_add_network(const struct host_conf *host_conf, const struct network *net);

@@ -62,19 +62,11 @@ type_guide() { hosts_type "docs/start/$1"; }
 	assert_journal a "$COMPOSE_GUIDE_UPDATE_LINE"
 }
 
-# join_last_lines COMMAND…: if it fails, its last line has the typed command, and the end of that command's output
-join_last_lines() {
-	run "$@"
-	echo "$output"
-	((status == 0)) || fail "$(tail -n 5 <<<"$output" | paste -sd ' ')"
-}
-
 @test "podman.md" {
 	[[ $SUITE != bookworm ]] || skip "Debian 12 has no Podman 5"
 	reader_has a
 	hosts_images podman
-	known_fault "with Debian 13's Compose, heddle refuses the Podman guide's network, although it has no options to lose" \
-		'*Podman drops driver_opts*: podman compose up --detach ended with *' join_last_lines type_guide podman.md
+	type_guide podman.md
 	# The package heddle-podman restarts the watcher, whose first job may still be running.
 	assert_journal a 'systemd: heddle-repair.service: Killing process [0-9]+ \(heddle\) '
 }

@@ -12,6 +12,9 @@
 #include "ipam/requested-ips.h"
 #include "lib/cni/cni.h"
 
+struct link;
+struct nl;
+
 extern const struct cni_plugin host_local_plugin, static_plugin;
 
 /* Settings from the config and the runtime. */
@@ -43,6 +46,9 @@ const char *host_local_data_dir(const struct cni_request *rq);
 struct ipam_bridge {
 	bool is_new;		  /* no neighbour cache has the network's addresses */
 	const char *foreign_name; /* its name if heddle did not create it; otherwise NULL */
+	const struct link *link;  /* the bridge, before the container's port is added; NULL: none */
+	struct nl *nl;		  /* of its namespace */
+	uint32_t vlan;		  /* the container's; 0: the default */
 };
 
 /* host_local_plugin's ADD, for a caller in the same process.  Return: 0 or a negative errno. */

@@ -26,6 +26,9 @@
  * no neighbour cache can hold an entry for an address above it.  A change by another program
  * invalidates this high-water mark.
  *
+ * The header also says whether an ADD must look for other networks' containers on the bridge
+ * (bridge-neighbours.h).  That is so in a new or rebuilt index, until an ADD has found none.
+ *
  * All access happens under the directory's lock.  On a network file system, where timestamps are
  * cached and other machines may change files, the index is neither read nor written.
  *
@@ -51,16 +54,17 @@
 #include "lib/base/memory.h"
 
 struct header {
-	char magic[8];
-	char boot_id[36];	/* boot ID */
-	uint32_t highest4;	/* IPv4, in network order; 0 in the first release */
-	uint64_t device, inode; /* of the directory, and its time stamps */
+	char magic[7];
+	uint8_t may_share_bridge; /* 3.1.0 takes it for a part of the magic, and rebuilds the index */
+	char boot_id[36];	  /* boot ID */
+	uint32_t highest4;	  /* IPv4, in network order; 0 in the first release */
+	uint64_t device, inode;	  /* of the directory, and its time stamps */
 	struct timespec mtime, ctime;
 	/* Lower half: records that follow; upper half: highest IPv6, 0 in earlier releases. */
 	uint64_t highest6_and_count;
 };
 
-static const char magic[8] = "heddle1";
+static const char magic[7] = { 'h', 'e', 'd', 'd', 'l', 'e', '1' };
 
 #define SPARE_RECORDS	   64  /* spare records, so that adding one does not copy them all */
 #define FIRST_READ_RECORDS 124 /* records that are read with the header: 4 KiB together */
@@ -92,6 +96,7 @@ static int build_lease_index_header(const struct lease_index *index, struct head
 
 	memset(ret, 0, sizeof(*ret));
 	memcpy(ret->magic, magic, sizeof(magic));
+	ret->may_share_bridge = index->may_share_bridge;
 	memcpy(ret->boot_id, index->boot_id, sizeof(ret->boot_id));
 	ret->highest4 = htobe32(index->highest_leased[0]);
 	ret->device = st.st_dev;
@@ -150,6 +155,7 @@ void lease_index_open(struct lease_index *index, int dir, const char *boot)
 
 	*index = (struct lease_index){ .dir_fd = dir,
 				       .fd = -1,
+				       .may_share_bridge = true,
 				       .is_local_fs = is_local_file_system(dir) };
 	strncpy(index->boot_id, boot, sizeof(index->boot_id) - 1);
 	if (!index->is_local_fs || !*boot)
@@ -170,9 +176,11 @@ void lease_index_open(struct lease_index *index, int dir, const char *boot)
 		return;
 	want.highest6_and_count = h.highest6_and_count;
 	want.highest4 = h.highest4;
+	want.may_share_bridge = h.may_share_bridge;
 	if (memcmp(&h, &want, sizeof(want)) != 0)
 		return;
 	index->was_complete_at_open = true;
+	index->may_share_bridge = h.may_share_bridge != 0;
 	index->sealed_mtime = h.mtime;
 	index->highest_leased[0] = be32toh(h.highest4);
 	index->highest_leased[1] = (uint32_t)(h.highest6_and_count >> 32);

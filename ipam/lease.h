@@ -116,11 +116,12 @@ struct lease_index {
 	size_t n_records, capacity;
 	void *map; /* private file mapping that holds @records; NULL: malloc() */
 	size_t map_len;
-	bool is_local_fs;	      /* on a local file system, with reliable timestamps */
-	bool is_complete;	      /* @records lists every lease */
-	bool was_complete_at_open;    /* the index was complete when it was opened */
-	bool scanned_this_boot;	      /* all leases have been read since this boot */
-	bool is_dirty;		      /* the file must be sealed again */
+	bool is_local_fs;	   /* on a local file system, with reliable timestamps */
+	bool is_complete;	   /* @records lists every lease */
+	bool was_complete_at_open; /* the index was complete when it was opened */
+	bool scanned_this_boot;	   /* all leases have been read since this boot */
+	bool may_share_bridge; /* another network's containers may have addresses of the ranges */
+	bool is_dirty;	       /* the file must be sealed again */
 	struct timespec sealed_mtime; /* directory mtime that seals the index; 0: none */
 };
 

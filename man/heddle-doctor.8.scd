@@ -42,7 +42,7 @@ static archive of the same release on the node, and run its *bin/heddle doctor* 
 A finding has one of these names:
 
 *allow-lists*, *attachments*, *bridge-netfilter*, *bridges*, *changed-settings*, *config-dir*, *configs*, *containers*,
-*crio-gc*, *crio-ports*, *default-route*, *dhcpcd*, *docker*, *docker-dns*, *docker-rules*, *docker-swarm*, *fastpath*,
+*crio-gc*, *crio-ports*, *default-route*, *dhcpcd*, *docker*, *docker-dns*, *docker-rules*, *docker-swarm*, *duplicate-addresses*, *fastpath*,
 *features*, *firewalld*, *firewalld-sources*, *fixed-addresses*, *foreign-rules*, *forward-chains*, *forwarding*, *garbage*,
 *hidden-servers*, *host-access*, *host-firewall*, *host-name*, *host-names*, *kernel*, *leases*, *legacy-iptables*, *limits*, *localnet*,
 *mtu*, *names*, *netd*, *network-managers*, *next-hops*, *nftables-service*, *options*, *paths*, *plugins*, *pod-network*,

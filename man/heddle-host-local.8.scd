@@ -135,6 +135,10 @@ can use the same directory, even concurrently, so you can switch a host from one
 If leases are deleted while their containers are running, the next ADD restores them before it allocates an address,
 unless another project's plugin has attached the container.
 
+Leases belong to a network's name. If you rename or copy a conflist, heddle's *bridge* plugin also skips the addresses that containers of the
+other name have on the same bridge and VLAN, and refuses a request for one. Two names can still give out one address if their ADDs run at
+the same moment, or on a bridge that heddle has not created if you go back to a name that was in use since the boot.
+
 Each lease has the extended attribute _user.heddle.boot_, which holds the machine ID and the boot ID. Whenever the plugin reads the leases,
 as the first ADD after a reboot does, it removes the leases from earlier boots of this machine. The plugin keeps leases without the
 attribute, and leases on NFS, SMB, AFS, Ceph, 9p, GFS2 and OCFS2. To keep a lease across reboots:

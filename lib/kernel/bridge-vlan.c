@@ -73,6 +73,18 @@ int bridge_vlan_read_port(struct nl *nl, int index, struct bridge_vlans *ret, st
 
 /* ---- changing ------------------------------------------------------------------ */
 
+int bridge_vlan_get_pvid(struct nl *nl, int index, struct err *e)
+{
+	struct bridge_vlans vlans;
+	const int r = bridge_vlan_read_port(nl, index, &vlans, e);
+
+	for (int vlan = 1; r >= 0 && vlan < BRIDGE_VLANS; vlan++)
+		if (vlans.flags[vlan] & BRIDGE_VLAN_PVID)
+			return vlan;
+
+	return r < 0 ? r : 0;
+}
+
 void bridge_vlan_use(struct bridge_vlans *vlans, uint32_t vlan)
 {
 	for (size_t vid = 0; vid < BRIDGE_VLANS; vid++)

@@ -67,7 +67,7 @@ status is 1, but the service exists.
 	as *service update --this-host* does; the image is pulled as with *--image*, and *--order* applies. Without *--replicas*, their number stays.
 
 	If two hosts have created the service at once on one network, the newer one is removed. While a host's saved command still belongs to it,
-	it only loses its ports, until that host has run the line too.
+	it only loses its ports, until that host has run the line too. A command that has begun with the newer one goes on with the older.
 
 *-n*, *--dry-run*, *--exit-code*
 	See CHANGES.

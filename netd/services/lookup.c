@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/base/seniority.h"
 #include "netd/services/private.h"
 
 const char *service_id_str(const struct definition_id *id, char ret[DEFINITION_ID_TEXT])
@@ -98,10 +99,8 @@ size_t service_list_accepted_vips(const struct service *s, struct ip_addr ret[SE
 
 bool service_is_older(const struct service *a, const struct service *b)
 {
-	if (a->created_at != b->created_at)
-		return a->created_at < b->created_at;
-
-	return memcmp(a->id.bytes, b->id.bytes, DEFINITION_ID_LEN) < 0;
+	return seniority_is_older(a->created_at, a->id.bytes, b->created_at, b->id.bytes,
+				  DEFINITION_ID_LEN);
 }
 
 void services_mark_name_dirty(struct services *svcs, const char *name)

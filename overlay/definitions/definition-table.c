@@ -6,6 +6,7 @@
 #include <sodium.h>
 
 #include "lib/base/memory.h"
+#include "lib/base/seniority.h"
 #include "overlay/definitions/private.h"
 #include "overlay/members/gossip-core.h"
 #include "overlay/base/event.h"
@@ -141,13 +142,10 @@ static void delete_stored_definition(struct definitions *d, enum record_kind kin
 
 /* ---- names ----------------------------------------------------------------- */
 
-/* The older one wins.  If its author's clock was wrong, all nodes still choose the same one. */
 static bool definition_wins_name_conflict(const struct definition *a, const struct definition *b)
 {
-	if (a->created_unix_s != b->created_unix_s)
-		return a->created_unix_s < b->created_unix_s;
-
-	return memcmp(a->id.bytes, b->id.bytes, sizeof(a->id.bytes)) < 0;
+	return seniority_is_older(a->created_unix_s, a->id.bytes, b->created_unix_s, b->id.bytes,
+				  DEFINITION_ID_LEN);
 }
 
 static bool definition_has_kind_and_name(const struct signed_definition *live, uint8_t kind,

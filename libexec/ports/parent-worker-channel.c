@@ -59,22 +59,70 @@ void message_close_fds(struct message *m)
 	}
 }
 
+static int send_request(const struct flow *f, enum message_kind kind)
+{
+	const struct message m = {
+		.kind = kind, .result = f->user, .id = f->id, .fds = { -1, -1 }
+	};
+
+	return channel_send_message(f->worker->parent_channel, &m);
+}
+
+/* The result of the message is also that of receiving it. */
+static struct message receive_response(const struct worker *w)
+{
+	struct message m;
+	const int r = channel_receive_message(w->parent_channel, &m);
+
+	if (r < 0)
+		return (struct message){ .result = r };
+	return m;
+}
+
+static int apply_response(struct flow *f, const struct message *m)
+{
+	if (m->result < 0)
+		return m->result;
+	f->id.container_addr = m->id.container_addr;
+	f->user = m->result;
+
+	return m->kind == MESSAGE_CONNECT ? m->fds[0] : 0;
+}
+
 int worker_request_from_parent(struct flow *f, enum message_kind kind)
 {
-	const struct worker *w = f->worker;
-	struct message m = { .kind = kind, .result = f->user, .id = f->id, .fds = { -1, -1 } };
-	int r = channel_send_message(w->parent_channel, &m);
+	struct worker *w = f->worker;
+	const int r = send_request(f, kind);
+	struct message m;
 
 	if (r < 0)
 		return r;
-	r = channel_receive_message(w->parent_channel, &m);
-	if (r < 0)
-		return r;
-	r = m.result;
-	if (r < 0)
-		return r;
-	f->id.container_addr = m.id.container_addr;
-	f->user = r;
+	if (w->connect.is_under_way && !w->connect.has_response) {
+		w->connect.response = receive_response(w);
+		w->connect.has_response = true;
+		ev_feed_event(w->loop, &w->channel_io, EV_READ);
+	}
+	m = receive_response(w);
 
-	return kind == MESSAGE_CONNECT ? m.fds[0] : 0;
+	return apply_response(f, &m);
+}
+
+int worker_begin_connect(struct flow *f)
+{
+	const int r = send_request(f, MESSAGE_CONNECT);
+
+	f->worker->connect.is_under_way = r == 0;
+
+	return r;
+}
+
+int worker_finish_connect(struct flow *f)
+{
+	struct worker *w = f->worker;
+
+	if (!w->connect.has_response)
+		w->connect.response = receive_response(w);
+	w->connect.is_under_way = w->connect.has_response = false;
+
+	return apply_response(f, &w->connect.response);
 }

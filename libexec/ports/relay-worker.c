@@ -2,6 +2,7 @@
 /* relay-worker - the unprivileged process of the relay, see ports.h */
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -17,26 +18,19 @@
 /* ---- limits -------------------------------------------------------------------------------- */
 
 /* Outside clients get at most 5/8 of the descriptors, so they cannot starve local clients. */
-static void set_flow_limits(struct worker *w)
+static void init_flow_tables(struct worker *w)
 {
 	struct rlimit files = { .rlim_cur = 1024 };
 
 	(void)getrlimit(RLIMIT_NOFILE, &files);
-	w->tcp_flows.max_flows_per_side = files.rlim_cur / 4 < MAX_TCP ? (size_t)files.rlim_cur / 4
-								       : MAX_TCP;
-	w->udp_flows.max_flows_per_side = files.rlim_cur / 8 < MAX_UDP ? (size_t)files.rlim_cur / 8
-								       : MAX_UDP;
+	flow_table_init(&w->tcp_flows, MIN(files.rlim_cur / 4, MAX_TCP));
+	flow_table_init(&w->udp_flows, MIN(files.rlim_cur / 8, MAX_UDP));
 }
 
 /* ---- the channel --------------------------------------------------------------------------- */
 
-/*
- * The parent sends nothing unsolicited, so it has exited or is being replaced: hand over and exit.
- */
-static void on_parent_shutdown(struct ev_loop *, ev_io *io, int)
+[[noreturn]] static void hand_over_and_exit(struct worker *w)
 {
-	struct worker *w = io->data;
-
 	for (int i = 0; i < N_LISTENERS; i++) {
 		const struct message m = { .kind = MESSAGE_LISTENER,
 					   .id.proto = i & LISTENER_UDP ? IPPROTO_UDP : IPPROTO_TCP,
@@ -48,6 +42,15 @@ static void on_parent_shutdown(struct ev_loop *, ev_io *io, int)
 	tcp_relay_hand_over_streams(w);
 	udp_relay_hand_over_flows(w);
 	_exit(0);
+}
+
+/* The parent sends nothing unsolicited, so without a request it has exited or is being replaced. */
+static void on_channel_readable(struct ev_loop *, ev_io *io, int)
+{
+	struct worker *w = io->data;
+
+	if (!w->connect.is_under_way || !udp_relay_handle_response(w))
+		hand_over_and_exit(w);
 }
 
 /* ---- the process --------------------------------------------------------------------------- */
@@ -139,9 +142,8 @@ void worker_run_relay_loop(struct sockets *s, int channel, const struct generati
 	w.parent_channel = channel;
 	w.generations = generations;
 	w.sockets = *s;
-	TAILQ_INIT(&w.tcp_flows.list);
-	TAILQ_INIT(&w.udp_flows.list);
-	set_flow_limits(&w);
+	udp_backlog_init(&w.udp_backlog);
+	init_flow_tables(&w);
 	if (confine_process(&confinement, NULL) < 0)
 		_exit(1);
 	if (!w.loop || channel_send_message(channel, &(struct message){ MESSAGE_READY,
@@ -152,12 +154,12 @@ void worker_run_relay_loop(struct sockets *s, int channel, const struct generati
 		w.listeners[i].data = &w;
 	}
 	start_relay_listeners(&w);
-	ev_io_init(&w.shutdown_io, on_parent_shutdown, channel, EV_READ);
+	ev_io_init(&w.channel_io, on_channel_readable, channel, EV_READ);
 	ev_timer_init(&w.expiry_timer, on_flow_expiry_timer, TICK_S, TICK_S);
 	ev_timer_init(&w.recheck_timer, on_recheck_timer, 0, RECHECK_S);
 	w.rechecked_generation = generations->ruleset - 1;
-	w.shutdown_io.data = w.expiry_timer.data = w.recheck_timer.data = &w;
-	ev_io_start(w.loop, &w.shutdown_io);
+	w.channel_io.data = w.expiry_timer.data = w.recheck_timer.data = &w;
+	ev_io_start(w.loop, &w.channel_io);
 	ev_timer_start(w.loop, &w.expiry_timer);
 	adopt_inherited_flows(&w);
 	ev_run(w.loop, 0);

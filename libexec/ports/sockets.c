@@ -15,9 +15,29 @@
 #define BACKLOG		1024
 #define HANDOVER_WAIT_S 5 /* for each message of the previous worker */
 
+/* The kernel charges 2,304 bytes for a datagram of 1,200, and its default holds 92 of those. */
+constexpr int SHARED_BUFFER_BYTES = 8 << 20; /* of a UDP socket for all ports */
+constexpr int FLOW_BUFFER_BYTES = 512 << 10;
+
 static bool set_int_sockopt(int fd, int level, int name, int value)
 {
 	return setsockopt(fd, level, name, &value, sizeof(value)) == 0;
+}
+
+/* @force_option may exceed the host's maximum, but not in a user namespace.  A larger default stays. */
+static void enlarge_buffer(int fd, int option, int force_option, int bytes)
+{
+	int now = 0;
+
+	(void)getsockopt(fd, SOL_SOCKET, option, &now, &(socklen_t){ sizeof(now) });
+	/* The kernel doubles the value. */
+	if (now < bytes && !set_int_sockopt(fd, SOL_SOCKET, force_option, bytes / 2))
+		(void)set_int_sockopt(fd, SOL_SOCKET, option, bytes / 2);
+}
+
+void relay_sockets_enlarge_flow_buffer(int fd)
+{
+	enlarge_buffer(fd, SO_RCVBUF, SO_RCVBUFFORCE, FLOW_BUFFER_BYTES);
 }
 
 static union address make_listener_sockaddr(int i)
@@ -80,6 +100,7 @@ static int open_raw_reply_socket(int family)
 	else
 		self.ip4 = (struct sockaddr_in){ AF_INET, 0, { htonl(INADDR_LOOPBACK) } };
 	(void)set_int_sockopt(fd, SOL_SOCKET, SO_PRIORITY, RULESET_RELAY_REPLY);
+	enlarge_buffer(fd, SO_SNDBUF, SO_SNDBUFFORCE, SHARED_BUFFER_BYTES);
 	(void)connect(fd, &self.any, address_size(&self));
 
 	return fd;
@@ -135,6 +156,8 @@ int relay_sockets_open(struct sockets *s, struct err *e)
 		else
 			fd = open_relay_listener(i);
 		s->listeners[i] = fd;
+		if (fd >= 0 && (i & LISTENER_UDP))
+			enlarge_buffer(fd, SO_RCVBUF, SO_RCVBUFFORCE, SHARED_BUFFER_BYTES);
 		/* A host may have no IPv6. */
 		if (fd == -EADDRINUSE || (fd < 0 && !(i & LISTENER_IP6)))
 			return err_sys(e, -fd,

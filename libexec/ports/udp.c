@@ -3,7 +3,8 @@
  * udp - relay UDP flows; see ports.h
  *
  * Each flow has a socket that is connected to the container.  After a ruleset change a flow looks
- * its target up again, so it follows a restarted container.
+ * its target up again, so it follows a restarted container.  Until the parent has sent
+ * that socket, the flow waits in the backlog (udp-backlog.h).
  */
 #include <errno.h>
 #include <netinet/udp.h>
@@ -21,7 +22,9 @@
 
 struct udp_flow {
 	struct flow flow; /* must be first: the lists link this member */
-	int fd;
+	struct hash_node by_id;
+	struct udp_waiter waiter;
+	int fd; /* -1: it waits */
 	ev_io readable;
 	struct in_addr source;	 /* of IPv4 replies; never a broadcast address */
 	unsigned int generation; /* of the ruleset in which @flow.id.container_addr was found */
@@ -37,13 +40,65 @@ static bool is_same_address(const union address *a, const union address *b)
 	       (ip_a.family == AF_INET || a->ip6.sin6_scope_id == b->ip6.sin6_scope_id);
 }
 
+static uint32_t hash_flow_id(const struct worker *w, const struct flow_id *id)
+{
+	uint8_t key[2 * (sizeof(struct in6_addr) + sizeof(uint16_t))], *end = key;
+	const union address *const addresses[] = { &id->client, &id->original_dst };
+
+	for (size_t i = 0; i < ARRAY_SIZE(addresses); i++) {
+		uint16_t port;
+		const struct ip_addr ip = ip_from_sockaddr(addresses[i], &port);
+
+		end = mempcpy(mempcpy(end, &port, sizeof(port)), ip.bytes, ip_size(ip.family));
+	}
+
+	return flow_hash_key(&w->udp_flows, key, (size_t)(end - key));
+}
+
+static struct udp_flow *find_udp_flow(struct worker *w, const struct flow_id *id)
+{
+	const uint32_t hash = hash_flow_id(w, id);
+
+	for (auto n = hash_table_find(&w->udp_flows_by_id, hash); n; n = hash_table_find_next(n)) {
+		struct udp_flow *f = HASH_ENTRY(struct udp_flow, by_id, n);
+
+		if (is_same_address(&f->flow.id.client, &id->client) &&
+		    is_same_address(&f->flow.id.original_dst, &id->original_dst) &&
+		    f->flow.id.origin == id->origin &&
+		    f->flow.id.ingress_ifindex == id->ingress_ifindex)
+			return f;
+	}
+
+	return nullptr;
+}
+
+/* Return: a flow without a socket, which is not yet in the backlog. */
+static struct udp_flow *add_udp_flow(const struct flow *flow)
+{
+	struct worker *w = flow->worker;
+	struct udp_flow *f = xcalloc(1, sizeof(*f));
+
+	f->flow = *flow;
+	f->fd = -1;
+	hash_table_add(&w->udp_flows_by_id, &f->by_id, hash_flow_id(w, &flow->id));
+
+	return f;
+}
+
 static void close_udp_flow(struct udp_flow *f)
 {
 	struct worker *w = f->flow.worker;
 
-	ev_io_stop(w->loop, &f->readable);
-	close(f->fd);
-	flow_lru_remove(&w->udp_flows, &f->flow);
+	if (f->fd >= 0) {
+		ev_io_stop(w->loop, &f->readable);
+		close(f->fd);
+		flow_lru_remove(&w->udp_flows, &f->flow);
+	}
+	if (f->waiter.queue)
+		udp_backlog_free_datagrams(udp_backlog_remove(&w->udp_backlog, &f->waiter));
+	if (f == w->connecting_flow)
+		w->connecting_flow = nullptr;
+	hash_table_remove(&w->udp_flows_by_id, &f->by_id);
 	free(f->first_datagram);
 	free(f);
 }
@@ -159,48 +214,112 @@ static struct in_addr find_reply_source_address(const struct flow_id *id)
 	return local.ip4.sin_addr;
 }
 
-static struct udp_flow *add_udp_flow(const struct flow *flow, int fd, unsigned int generation)
+static void start_udp_flow(struct udp_flow *f, int fd)
 {
-	struct worker *w = flow->worker;
-	struct udp_flow *f = xcalloc(1, sizeof(*f));
+	struct worker *w = f->flow.worker;
 
-	f->flow = *flow;
 	f->fd = fd;
-	f->source = find_reply_source_address(&flow->id);
-	f->generation = generation;
+	f->source = find_reply_source_address(&f->flow.id);
 	ev_io_init(&f->readable, on_container_udp_reply, fd, EV_READ);
 	f->readable.data = f;
 	ev_io_start(w->loop, &f->readable);
 	flow_lru_insert(&w->udp_flows, &f->flow);
-
-	return f;
 }
 
 void udp_relay_adopt_flow(const struct flow *flow, int container_fd)
 {
-	(void)add_udp_flow(flow, container_fd, flow->worker->generations->ruleset - 1);
+	struct udp_flow *f = add_udp_flow(flow);
+
+	f->generation = flow->worker->generations->ruleset - 1;
+	start_udp_flow(f, container_fd);
 }
 
-/* Open a flow for the @len bytes in the worker's buffer.  Return: NULL if the client is refused. */
-static struct udp_flow *open_udp_flow(struct worker *w, const struct flow_id *id, size_t len)
+/* This can replace @f by another flow. */
+static void send_to_container(struct udp_flow *f, const void *data, size_t len)
 {
-	struct flow flow = { .worker = w, .id = *id };
-	const unsigned int generation = w->generations->ruleset;
-	const int fd = worker_request_from_parent(&flow, MESSAGE_CONNECT);
-	struct flow *excess = fd < 0 ? NULL : flow_find_over_limit(&w->udp_flows, &flow);
+	flow_lru_touch(&f->flow.worker->udp_flows, &f->flow);
+	if (send(f->fd, data, len, MSG_NOSIGNAL) < 0 && errno == ECONNREFUSED)
+		retry_udp_flow_over_ipv4(f);
+}
+
+static void connect_next_waiting_flow(struct worker *w)
+{
+	struct udp_waiter *waiter;
 	struct udp_flow *f;
 
-	if (fd < 0)
-		return NULL;
+	if (w->connect.is_under_way)
+		return;
+	waiter = udp_backlog_take_turn(&w->udp_backlog);
+	if (!waiter)
+		return;
+	f = w->connecting_flow = HASH_ENTRY(struct udp_flow, waiter, waiter);
+	f->generation = w->generations->ruleset;
+	if (worker_begin_connect(&f->flow) < 0)
+		close_udp_flow(f);
+}
+
+static void send_or_queue_datagram(struct worker *w, const struct flow_id *id, const void *data,
+				   size_t len)
+{
+	/* The host's own clients have queues of their own, as they have their own limit. */
+	const uint32_t port = (uint32_t)is_from_outside(id) << 16 |
+			      ntohs(id->original_dst.ip4.sin_port);
+	struct udp_flow *f = find_udp_flow(w, id);
+
+	if (f && f->fd >= 0) {
+		if (revalidate_udp_flow(f)) {
+			send_to_container(f, data, len);
+			return;
+		}
+		f = nullptr;
+	}
+	if (!f)
+		f = add_udp_flow(&(struct flow){ .worker = w, .id = *id });
+	if (!udp_backlog_append(&w->udp_backlog, &f->waiter, port, data, len) && !f->waiter.queue)
+		close_udp_flow(f);
+	connect_next_waiting_flow(w);
+}
+
+/* Give the waiting flow @f its socket, and send its datagrams.  @id: as its client has sent them. */
+static void open_udp_flow(struct udp_flow *f, int fd, const struct flow_id *id)
+{
+	struct worker *w = f->flow.worker;
+	struct flow *excess = flow_find_over_limit(&w->udp_flows, &f->flow);
+	struct waiting_datagram *first = udp_backlog_remove(&w->udp_backlog, &f->waiter);
+
 	if (excess)
 		close_udp_flow((struct udp_flow *)excess);
-	f = add_udp_flow(&flow, fd, generation);
-	if (flow.id.container_addr.any.sa_family == AF_INET6 && len > 0 && len <= KEPT_BYTES) {
-		f->first_datagram = xmemdup(w->buffer, len);
-		f->first_len = len;
+	start_udp_flow(f, fd);
+	if (f->flow.id.container_addr.any.sa_family == AF_INET6 && first->len > 0 &&
+	    first->len <= KEPT_BYTES) {
+		f->first_datagram = xmemdup(first->data, first->len);
+		f->first_len = first->len;
 	}
+	send_to_container(f, first->data, first->len);
+	for (auto d = first->next; d; d = d->next)
+		send_or_queue_datagram(w, id, d->data, d->len);
+	udp_backlog_free_datagrams(first);
+}
 
-	return f;
+bool udp_relay_handle_response(struct worker *w)
+{
+	struct udp_flow *f = w->connecting_flow;
+	struct flow closed = { .worker = w }, *flow = f ? &f->flow : &closed;
+	const struct flow_id id = flow->id;
+	const int fd = worker_finish_connect(flow);
+
+	if (fd == -EPIPE)
+		return false;
+	w->connecting_flow = nullptr;
+	if (f && fd >= 0)
+		open_udp_flow(f, fd, &id);
+	else if (f)
+		close_udp_flow(f);
+	else if (fd >= 0)
+		close(fd);
+	connect_next_waiting_flow(w);
+
+	return true;
 }
 
 static void parse_cmsgs(struct msghdr *msg, struct flow_id *id)
@@ -224,17 +343,6 @@ static void parse_cmsgs(struct msghdr *msg, struct flow_id *id)
 	}
 }
 
-static struct udp_flow *find_udp_flow(struct worker *w, const struct flow_id *id)
-{
-	for (struct flow *f = TAILQ_FIRST(&w->udp_flows.list); f; f = TAILQ_NEXT(f, list))
-		if (is_same_address(&f->id.client, &id->client) &&
-		    is_same_address(&f->id.original_dst, &id->original_dst) &&
-		    f->id.origin == id->origin && f->id.ingress_ifindex == id->ingress_ifindex)
-			return (struct udp_flow *)f;
-
-	return NULL;
-}
-
 void udp_relay_forward_datagram(struct worker *w, int listener, enum origin origin)
 {
 	struct flow_id id = { .proto = IPPROTO_UDP, .origin = origin };
@@ -242,22 +350,12 @@ void udp_relay_forward_datagram(struct worker *w, int listener, enum origin orig
 	struct iovec iov = { w->buffer, sizeof(w->buffer) };
 	struct msghdr msg = { &id.client, sizeof(id.client), &iov, 1, control, sizeof(control) };
 	const ssize_t n = recvmsg(listener, &msg, 0);
-	struct udp_flow *f;
 
 	if (n < 0)
 		return;
 	parse_cmsgs(&msg, &id);
-	if (!id.original_dst.any.sa_family)
-		return;
-	f = find_udp_flow(w, &id);
-	if (!f || !revalidate_udp_flow(f)) {
-		f = open_udp_flow(w, &id, (size_t)n);
-		if (!f)
-			return;
-	}
-	flow_lru_touch(&w->udp_flows, &f->flow);
-	if (send(f->fd, w->buffer, (size_t)n, MSG_NOSIGNAL) < 0 && errno == ECONNREFUSED)
-		retry_udp_flow_over_ipv4(f);
+	if (id.original_dst.any.sa_family)
+		send_or_queue_datagram(w, &id, w->buffer, (size_t)n);
 }
 
 void udp_relay_hand_over_flows(struct worker *w)
@@ -275,6 +373,10 @@ void udp_relay_hand_over_flows(struct worker *w)
 
 void udp_relay_close_flows(struct worker *w)
 {
+	struct udp_waiter *waiter;
+
+	while ((waiter = udp_backlog_take_turn(&w->udp_backlog)))
+		close_udp_flow(HASH_ENTRY(struct udp_flow, waiter, waiter));
 	for (struct flow *f = TAILQ_FIRST(&w->udp_flows.list), *next; f; f = next) {
 		next = TAILQ_NEXT(f, list);
 		close_udp_flow((struct udp_flow *)f);

@@ -8,6 +8,8 @@ import contextlib
 import ctypes
 import fcntl
 import os
+import resource
+import signal
 import socket
 import sys
 import termios
@@ -15,6 +17,7 @@ import threading
 import time
 
 WAIT_S = 30
+SO_RCVBUFFORCE = 33
 SYS_PIDFD_GETFD = 438  # on every architecture
 
 
@@ -24,6 +27,7 @@ def spawn(function, *args):
 
 def udp_server(port):
     sock = socket.socket(type=socket.SOCK_DGRAM)
+    sock.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 20)
     sock.bind(("", int(port)))
     return sock
 
@@ -40,7 +44,7 @@ def echo(port):
 
     def datagrams(sock):
         while True:
-            sock.sendto(*sock.recvfrom(256))
+            sock.sendto(*sock.recvfrom(2000))
 
     listener = socket.create_server(("", int(port)))
     spawn(datagrams, udp_server(port))
@@ -154,6 +158,36 @@ def bulk(address, port):
     assert sock.makefile("rb").read() == data
 
 
+def pile_up(address, busy_port, port, parent):
+    """Stops the relay's parent, which opens the flows, and sends 2,000 new flows to @busy_port.  An open flow to @port
+    must be answered meanwhile, and a new one, with a burst, once the parent goes on."""
+    def connect(to):
+        sock = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
+        sock.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 20)
+        sock.settimeout(WAIT_S)
+        sock.connect((address, int(to)))
+        return sock
+
+    resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
+    old, new, busy = connect(port), connect(port), [connect(busy_port) for _ in range(2000)]
+    # The first reply can make the relay ask its parent again.
+    assert is_echoed(old) and is_echoed(old)
+    os.kill(int(parent), signal.SIGSTOP)
+    try:
+        for sock in busy:
+            sock.send(b"?")
+        burst = [bytes([i]) * 1200 for i in range(200)]
+        for datagram in burst:
+            new.send(datagram)
+        assert is_echoed(old)
+    finally:
+        os.kill(int(parent), signal.SIGCONT)
+    # This request to the parent overtakes one for a UDP flow.
+    assert is_echoed(socket.create_connection((address, int(port)), WAIT_S))
+    assert sorted(new.recv(2000) for _ in burst) == burst
+    assert busy[1000].recv(1) == b"?"
+
+
 def refuse(port, size):
     """Answers the start of an upload with @size bytes, and closes once the relay has them all."""
     listener = socket.create_server(("", int(port)))
@@ -198,4 +232,5 @@ def nodelay(pid):
     print(*values)
 
 
-{f.__name__: f for f in (echo, log, bind, send, query, ask_from, keep_asking, hold, flood, bulk, refuse, upload, nodelay)}[sys.argv[1]](*sys.argv[2:])
+{f.__name__: f for f in (echo, log, bind, send, query, ask_from, keep_asking, hold, flood, bulk, pile_up,
+                         refuse, upload, nodelay)}[sys.argv[1]](*sys.argv[2:])

@@ -175,6 +175,11 @@ _/run/cni/heddle.attached/_
 _/run/cni/heddle.applied/_
 	For each network, the conflist that was last applied to its containers since boot.
 
+_/etc/containers/networks/.heddle.podman-6_
+	Exists while Podman is version 6 or later, which isolates its networks by default. If that directory has a network, *repair* asks the *podman* in
+	*PATH*, and the watcher asks again when a network or that program changes. So does *podman network create --driver heddle*. A rootless user has the
+	file beside their own networks.
+
 _/var/lib/heddle/forwarding_
 	Selects whether the host gets the transit filter. With *containers*, the host forwards only container traffic. With *all*, the host
 	forwards all traffic.

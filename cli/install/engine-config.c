@@ -14,6 +14,7 @@
 #include "host/base/toml-edit.h"
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
+#include "host/engines/engine.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
@@ -115,19 +116,15 @@ static int check_dropin_not_overridden(const char *root, const char *path, const
 /* "PREFIX/share/containers/containers.conf" of the first Podman in PATH; NULL: there is none. */
 static char *podman_find_prefix_conf(void)
 {
-	AUTO_FREE char *path = xstrdup(getenv("PATH") ? getenv("PATH") : "");
-	char *rest = path, *dir;
+	AUTO_FREE char *program = engine_find_podman();
 
-	while ((dir = strsep(&rest, ":"))) {
-		AUTO_FREE char *program = xasprintf("%s/podman", dir);
-		const char *slash = strrchr(dir, '/');
+	if (!program)
+		return nullptr;
+	/* The program is PREFIX/bin/podman. */
+	*strrchr(program, '/') = '\0';
+	*strrchr(program, '/') = '\0';
 
-		if (slash && access(program, X_OK) == 0)
-			return xasprintf("%.*s/share/containers/containers.conf",
-					 (int)(slash - dir), dir);
-	}
-
-	return NULL;
+	return xasprintf("%s/share/containers/containers.conf", program);
 }
 
 /*

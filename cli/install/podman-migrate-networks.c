@@ -43,16 +43,14 @@ static const struct network default_network = { .name = (char[]){ "podman" },
 
 int podman_supports_cni(struct err *e)
 {
-	static const char *const argv[] = { "podman", "--version", NULL };
-	AUTO_FREE char *version = subprocess_get_output(argv, ENGINE_PATIENT_TIMEOUT_S);
-	const char *digits = version ? strpbrk(version, "0123456789") : NULL;
+	const int major = engine_get_podman_major(ENGINE_PATIENT_TIMEOUT_S, nullptr);
 
-	if (!digits)
+	if (major < 0)
 		return err_msg(e, ENOENT,
 			       "cannot get a version from podman --version: Podman's settings "
 			       "depend on its version, so install it first");
 
-	return strtoul(digits, NULL, 10) < BACKEND_WITHOUT_CNI;
+	return major < BACKEND_WITHOUT_CNI;
 }
 
 /*

@@ -117,11 +117,8 @@ static int attach_container(const struct host_conf *host_conf, const struct requ
 /* For hosts without heddle-repair, and for rootless Podman: the container that creates the bridge does the watcher's job. */
 static void prepare_isolation(const struct host_conf *host_conf, const struct network *net)
 {
-	AUTO(store_clear) struct store s = { 0 };
-
-	if (net->bridge_or_parent && !if_nametoindex(net->bridge_or_parent) &&
-	    store_load_skip_bridge_subnet(host_conf, &s, nullptr) == 0)
-		podman_isolation_sync(&s);
+	if (net->bridge_or_parent && !if_nametoindex(net->bridge_or_parent))
+		podman_isolation_load_and_sync(host_conf);
 }
 
 int netavark_handle_setup(const struct host_conf *host_conf, const char *netns, json_t *doc,

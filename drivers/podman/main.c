@@ -22,7 +22,9 @@
 #include <unistd.h>
 
 #include "host/base/paths.h"
+#include "host/base/progress-and-warnings.h"
 #include "host/engines/podman-network-dir.h"
+#include "host/networks/podman-isolation.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
@@ -50,6 +52,7 @@ static int print_json_response(const json_t *doc, struct err *e)
 static int run_create_command(const struct host_conf *host_conf, json_t *doc, struct err *e)
 {
 	int r = compat_api_apply_labels(doc, e);
+	struct err why = { 0 };
 
 	if (r < 0)
 		return r;
@@ -59,6 +62,9 @@ static int run_create_command(const struct host_conf *host_conf, json_t *doc, st
 		r = netavark_handle_network_create(host_conf, doc, e);
 	if (r < 0)
 		return r;
+	/* For hosts without heddle-repair, and for rootless Podman. */
+	if (podman_isolation_learn_default(host_conf, &why) < 0)
+		notice_warn_error(&why);
 
 	return print_json_response(doc, e);
 }

@@ -111,6 +111,12 @@ int engine_call_docker(const char *method, const char *path, const json_t *body,
 /* Whether this user's Podman can have containers, also stopped ones: it has run since boot, or has a database. */
 bool engine_is_podman_in_use(void);
 
+/* Return: the path of the first podman in PATH, owned by the caller; NULL if there is none. */
+char *engine_find_podman(void);
+
+/* Runs `podman --version`, which opens no storage.  Return: the major version, or a negative errno. */
+int engine_get_podman_major(int timeout_s, struct err *e);
+
 /* ---- command.c ------------------------------------------------------------- */
 
 /* dockerd waits 30 s for its driver, which may be asking. */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* podman - whether Podman is in use, and its answers from the command podman; see engine.h */
+#include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -9,8 +11,11 @@
 #include "host/engines/podman-conf.h"
 #include "host/engines/private.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/decimal.h"
+#include "lib/base/err.h"
 #include "lib/base/json-lenient.h"
 #include "lib/base/memory.h"
+#include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
 
 /* ---- whether it is in use -------------------------------------------------- */
@@ -94,6 +99,44 @@ bool engine_is_podman_in_use(void)
 {
 	return (host_is_rootless() ? is_used_by_user() : is_used_by_root()) ||
 	       has_database_in_static_dir();
+}
+
+/* ---- the program ------------------------------------------------------------ */
+
+char *engine_find_podman(void)
+{
+	AUTO_FREE char *path = xstrdup(getenv("PATH") ?: "");
+	char *rest = path, *dir;
+
+	while ((dir = strsep(&rest, ":")))
+		if (strchr(dir, '/')) {
+			AUTO_FREE char *program = xasprintf("%s/podman", dir);
+
+			if (access(program, X_OK) == 0)
+				return MOVE_PTR(program);
+		}
+
+	return nullptr;
+}
+
+int engine_get_podman_major(int timeout_s, struct err *e)
+{
+	static const char *const argv[] = { "podman", "--version", nullptr };
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
+	const int r = subprocess_run_within(argv, "", timeout_s, &result, e);
+	const char *digits;
+	int64_t major;
+
+	if (r < 0)
+		return r;
+	digits = result.output + strcspn(result.output, "0123456789");
+	major = decimal_scan(&digits, 0, INT_MAX);
+	if (result.status != 0 || major < 0)
+		return err_msg(e, EIO,
+			       "podman --version prints no version, and exits with status %d",
+			       result.status);
+
+	return (int)major;
 }
 
 /* ---- questions ------------------------------------------------------------- */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "host/networks/ownership.h"
+#include "host/networks/podman-isolation.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
 #include "host/why/cluster-request.h"
@@ -494,6 +495,19 @@ static bool diagnose_address_on_other_network(struct why *w,
 	       why_blame(w, CAUSE_ADDRESS_ON_OTHER_NETWORK, ep->network, shared);
 }
 
+static enum cause choose_isolation_cause(const struct why *w, const char *chain_owner)
+{
+	const char *chain = w->probe_packet.drop.chain;
+
+	if (chain_owner)
+		return CAUSE_ENGINE_KEEPS_APART;
+	if (strncmp(chain, "to_podman", strlen("to_podman")) == 0 &&
+	    podman_isolation_is_default(w->host_conf))
+		return CAUSE_PODMAN_ISOLATES;
+
+	return CAUSE_NETWORKS_APART;
+}
+
 bool diagnose_network_isolation(struct why *w, const char *chain_owner, const char *chain)
 {
 	const struct inventory_container *client = why_get_client_container(w);
@@ -517,8 +531,7 @@ bool diagnose_network_isolation(struct why *w, const char *chain_owner, const ch
 		traits.kind = FIX_ADVICE;
 	}
 
-	return why_blame_as(w, traits,
-			    chain_owner ? CAUSE_ENGINE_KEEPS_APART : CAUSE_NETWORKS_APART, fix,
+	return why_blame_as(w, traits, choose_isolation_cause(w, chain_owner), fix,
 			    inventory_first_network(client), inventory_first_network(server),
 			    chain_owner, chain);
 }

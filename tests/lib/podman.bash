@@ -128,7 +128,7 @@ podman5_configure() {
 	END
 	on_host "$1" tee "$PODMAN5_PATH/podman" >/dev/null <<-END
 		#!/bin/sh
-		export CONTAINERS_CONF=/etc/containers/containers.conf PODMAN_IGNORE_CGROUPSV1_WARNING=1 CNI_PATH='$PLUGINS'
+		export CONTAINERS_CONF=/etc/containers/containers.conf PODMAN_IGNORE_CGROUPSV1_WARNING=1 CNI_PATH='$PLUGINS' PATH=$PODMAN5_PATH:\$PATH
 		exec '$PODMAN5_DIR/bin/podman' --root /var/lib/containers/storage --runroot /run/containers/storage --storage-driver vfs "\$@"
 	END
 	on_host "$1" chmod +x "$PODMAN5_PATH/podman"

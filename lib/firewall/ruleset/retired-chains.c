@@ -13,7 +13,7 @@
 static const struct ruleset *const rulesets[] = {
 	&ruleset_publish,  &ruleset_pod_ports,	   &ruleset_names,	     &ruleset_input,
 	&ruleset_relay,	   &ruleset_overlay_guard, &ruleset_podman,	     &ruleset_reset,
-	&ruleset_lan_inet, &ruleset_bridge,	   &ruleset_lan_bridge_tags,
+	&ruleset_lan_inet, &ruleset_bridge,	   &ruleset_lan_bridge_tags, &ruleset_podman_strict,
 };
 static const char *const prefixes[] = { "allow_", "icc_", "reopened_" };
 

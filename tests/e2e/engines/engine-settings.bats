@@ -368,6 +368,7 @@ server_listens() { [[ -n $(at "$1" ss -Hltn src "$2:53") ]]; }
 
 @test "Podman: its own isolated networks stay closed to a stack that has moved" {
 	need_podman5
+	((PODMAN_MAJOR == 5)) || skip "Podman 6 isolates every network: see podman-isolation.bats"
 	start_hosts
 	podman5_host a
 	podman5 a network create --subnet 10.89.1.0/24 -o isolate=true data

@@ -42,12 +42,12 @@
 
 static void make_host(struct nl *nl)
 {
-	static const struct ruleset *const all[] = { &ruleset_publish,	&ruleset_names,
-						     &ruleset_input,	&ruleset_overlay_guard,
-						     &ruleset_podman,	&ruleset_relay,
-						     &ruleset_reset,	&ruleset_bridge,
-						     &ruleset_lan_inet, &ruleset_lan_bridge_tags,
-						     &ruleset_pod_ports };
+	static const struct ruleset *const all[] = { &ruleset_publish,	 &ruleset_names,
+						     &ruleset_input,	 &ruleset_overlay_guard,
+						     &ruleset_podman,	 &ruleset_relay,
+						     &ruleset_reset,	 &ruleset_bridge,
+						     &ruleset_lan_inet,	 &ruleset_lan_bridge_tags,
+						     &ruleset_pod_ports, &ruleset_podman_strict };
 
 	free(lab_run("ip link add br0 type bridge; ip link add up0 type veth peer up1;"
 		     "ip link set lo up; ip link set br0 up; ip link set up0 up;"

@@ -39,7 +39,7 @@ static struct ip_addr get_address_of_dockerd(const struct network *net)
 	if (ip_is_set(&own))
 		return (struct ip_addr){ 0 };
 	/* dockerd also reads UTF-16.  The address is unknown then, so open the ports to nobody else. */
-	if (dockerd_process_get_bridge_default(HOST_BINDING, &text) < 0 &&
+	if (dockerd_process_get_bridge_default(HOST_BINDING, &text, NULL) < 0 &&
 	    dockerd_process_config_has_word("host_binding_ipv4"))
 		return parse_binding("127.0.0.1");
 

@@ -206,7 +206,7 @@ bool dockerd_process_config_has_word(const char *word)
 	return text && memmem(text, kept, word, strlen(word));
 }
 
-int dockerd_process_get_bridge_default(const char *key, char **ret)
+int dockerd_process_get_bridge_default(const char *key, char **ret, struct err *e)
 {
 	AUTO_FREE char *prefix = xasprintf("bridge=%s=", key);
 	AUTO_JSON json_t *defaults = NULL;
@@ -216,7 +216,7 @@ int dockerd_process_get_bridge_default(const char *key, char **ret)
 	*ret = dockerd_process_get_prefixed_flag("default-network-opt", prefix);
 	if (*ret)
 		return 0;
-	r = dockerd_process_get_setting("default-network-opts", &defaults, NULL);
+	r = dockerd_process_get_setting("default-network-opts", &defaults, e);
 	value = json_text_or(json_object_get(defaults, "bridge"), key, NULL);
 	*ret = value ? xstrdup(value) : NULL;
 

@@ -73,7 +73,7 @@ int dockerd_process_get_setting(const char *key, json_t **ret, struct err *e);
 bool dockerd_process_config_has_word(const char *word);
 
 /* The option @key that dockerd gives its new bridge networks.  @ret: owned by the caller; NULL: none.  Return: as above. */
-int dockerd_process_get_bridge_default(const char *key, char **ret);
+int dockerd_process_get_bridge_default(const char *key, char **ret, struct err *e);
 
 /* Return: 1 if that boolean setting is false; 0 if it is not; as dockerd_process_get_setting(). */
 int dockerd_process_has_disabled(const char *key, struct err *e);

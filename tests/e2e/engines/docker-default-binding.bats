@@ -115,6 +115,27 @@ is_only_local() { wait_for connects a 127.0.0.1 "$1" && [[ $(connect_briefly b $
 	is_only_local 8003
 }
 
+@test "a daemon.json that is broken while dockerd runs stops new networks only if it names default-network-opts" {
+	local config='{"default-network-opts": {"bridge": {"com.docker.network.bridge.enable_icc": "false"}}}'
+	on_host a tee /run/daemon.json <<<"$config"
+	docker_host a --config-file /run/daemon.json
+	network_new a old
+	on_host a tee /run/daemon.json <<<"$config,"
+	docker_refused a "cannot read dockerd's default-network-opts: /run/daemon.json is not valid JSON: line 1" network create -d heddle new
+	docker_refused a 'give the network both of the options mtu and icc' network create -d heddle -o mtu=1400 new
+	network_new a own -o mtu=1400 -o icc=false
+	docker a run --rm --network old bb true
+	# The step of NEWS.md
+	[[ $(heddle a doctor) == *"heddle does not know dockerd's settings"* ]]
+
+	on_host a tee /run/daemon.json <<<'{"debug": true,'
+	network_new a plain
+	on_host a tee /run/daemon.json <<<"$config"
+	network_new a new
+	wait_for heddle a network inspect new
+	heddle a network inspect new | jq_true '.[0].Options["com.docker.network.bridge.enable_icc"] == "false"'
+}
+
 @test "a network whose gateway is the host's router is refused" {
 	on_host a ip route replace default via 10.99.0.2
 	docker_host a

@@ -136,7 +136,17 @@ A default host address
 
 dockerd's other defaults
 	A bridge network that Docker creates gets the MTU and _enable_icc_ of the driver _bridge_ in _default-network-opts_, unless it has its own.
-	Repeat other options there under the key _heddle_.
+	Repeat other options there under the key _heddle_. While heddle cannot parse a daemon.json that names _default-network-opts_, it refuses
+	a new network that lacks one of the two options.
+
+A full bridge
+	All networks share docker_gwbridge's subnet, which holds 13 spares if the _size_ in _default-address-pools_ is 28. Further containers get
+	no spare, and heddle allocates their ports as with _ports=heddle_. One that is also on one of Docker's bridges has its ports only there, and
+	must be restarted if it leaves that bridge.
+
+Another PID file
+	If dockerd's PID file is neither _/run/docker.pid_ nor the snap's, the same applies under an enforced allow-list, unless heddle can enter
+	the container before it starts. That takes Docker 28 or later, in the host's mount namespace.
 
 A renamed bridge
 	heddle finds a spare by the name of docker_gwbridge's device. If that has another name, containers get no spare, and heddle allocates their ports as

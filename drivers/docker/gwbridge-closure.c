@@ -111,8 +111,7 @@ static bool add_hold(const char *id)
 
 bool gwbridge_closure_hold(const char *id)
 {
-	/* Otherwise the driver may be unable to enter the namespace, and to block the spare. */
-	if (dockerd_process_exists() && separates_spares() && add_hold(id))
+	if (separates_spares() && add_hold(id))
 		return true;
 	gwbridge_closure_release(id);
 

@@ -13,7 +13,7 @@
 
 /*
  * Close the bridge for the endpoint @id.  Return: whether it is closed.  It stays open if Swarm is active, if anything
- * but a spare uses it, if another program has tc filters on it, if it lacks enable_icc=false, or if the driver cannot find dockerd's process.
+ * but a spare uses it, if another program has tc filters on it, or if it lacks enable_icc=false.
  */
 bool gwbridge_closure_hold(const char *id);
 

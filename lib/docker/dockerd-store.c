@@ -246,6 +246,21 @@ struct engine_container *dockerd_store_read_sandbox_container(const char *sandbo
 	return container;
 }
 
+bool dockerd_store_has_network_of_driver(const char *sandbox, const char *driver)
+{
+	AUTO(engine_network_list_freep)
+	struct engine_network_list *networks = dockerd_store_read_networks();
+	AUTO(engine_container_freep)
+	struct engine_container *container = dockerd_store_read_sandbox_container(sandbox);
+
+	engine_network_foreach(networks, network)
+		if (strcmp(network->driver, driver) == 0 && !network->is_internal &&
+		    engine_endpoint_find_by_network_id(container, network->id))
+			return true;
+
+	return false;
+}
+
 /* Without a parent, such a network is on a dummy interface, and has no gateway. */
 static bool is_lan_network(const json_t *record)
 {

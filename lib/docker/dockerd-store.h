@@ -51,6 +51,9 @@ struct dockerd_sandbox dockerd_store_read_sandbox(const char *sandbox);
  */
 struct engine_container *dockerd_store_read_sandbox_container(const char *sandbox);
 
+/* Whether the container of the SandboxKey @sandbox is, or is about to be, on a network of @driver that is not internal. */
+bool dockerd_store_has_network_of_driver(const char *sandbox, const char *driver);
+
 /*
  * Whether the container of the SandboxKey @sandbox is, or is about to be, on a macvlan or ipvlan of
  * Docker's that gives it a gateway, and on none of Docker's bridges that could publish its ports.

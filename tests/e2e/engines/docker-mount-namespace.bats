@@ -84,3 +84,35 @@ resolvers_run() { [[ -n $(resolvers_of a) ]]; }
 	wait_for is_listed server
 	wait_for heddle a doctor
 }
+
+# bats test_tags=slow
+@test "without a PID file, no container under an enforced list gets a spare, also after it has left Docker's bridge" {
+	behind_router a b
+	DOCKERD_PIDFILE=/run/elsewhere.pid docker_host a
+	network_new a web
+	network_new a jail -o "allow-egress=dns,$(host_ip b):7000"
+	docker a network create theirs
+	listen b 7000
+	listen b 7001
+	run_on a free web -p 8080:80
+	[[ $(docker a port free) ]]
+	run_tracked jailed jail -p 8081:80
+	run_tracked mover theirs --network jail -p 8082:80
+	listen jailed 80
+	listen mover 80
+	wait_for connects b "$(host_ip a)" 8081
+	wait_for connects b "$(host_ip a)" 8082
+	wait_for connects jailed "$(host_ip b)" 7000
+	not connects jailed "$(host_ip b)" 7001
+	docker a network disconnect theirs mover
+	not connects mover "$(host_ip b)" 7001
+
+	# The step of NEWS.md
+	not on_host a ls /run/docker.pid
+	docker a restart -t 0 mover
+	track mover
+	listen mover 80
+	wait_for connects b "$(host_ip a)" 8082
+	wait_for connects mover "$(host_ip b)" 7000
+	not connects mover "$(host_ip b)" 7001
+}

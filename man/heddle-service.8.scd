@@ -58,8 +58,12 @@ status is 1, but the service exists.
 	the tasks that may serve, unless a service or container on any of the client's networks has that name. There is no VIP, so a proxy
 	must resolve the name again. Podman gives a task the name as an ordinary alias on all its networks, which follows draining but not health.
 
-	Without this option, the service gets an overlay of its own, _SERVICE_\_default, with the label *heddle.service=*_SERVICE_. *service rm* removes it
-	once no container uses it, on the last host that has tasks. A network of that name without the label is neither used nor removed.
+	Without this option, the service gets an overlay of its own, _SERVICE_-heddle, with the label *heddle.service=*_SERVICE_. *service rm* removes it
+	once no container uses it, on the last host that has tasks. A network of that name without the label is neither used nor removed, and no task
+	starts on a host whose engine has one.
+
+	An overlay that was created while a member ran 3.1.0 is named _SERVICE_\_default, and keeps that name. A Compose project named _SERVICE_
+	joins it on any host; *heddle doctor* reports that there.
 
 *--update*
 	If the service exists, make its ports, health check, labels, *--affinity* and *--prefer-local* equal to this command line. Ports that

@@ -32,6 +32,8 @@ void doctor_warn_of_forgotten_nodes(const json_t *nodes);
 
 /* Asks only the engines that already run.  Return: [NAME, …] of the tasks' services, owned by the caller. */
 json_t *doctor_report_restarting_tasks(struct doctor *d);
+/* Likewise asks only the engines that run, and only about this host's containers. */
+void doctor_report_joined_overlays(struct doctor *d);
 /* @services: as netd lists them */
 void doctor_report_blocked_task_ports(struct doctor *d, const json_t *services);
 

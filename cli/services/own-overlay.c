@@ -8,6 +8,7 @@
 
 #include "cli/services/replica-command.h"
 #include "cli/services/service-request.h"
+#include "host/base/netd-request.h"
 #include "host/base/progress-and-warnings.h"
 #include "host/gc/network-remove.h"
 #include "host/networks/cluster-obstacles.h"
@@ -19,15 +20,86 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/network/feature-bits.h"
 
 constexpr int POLL_MS = 200;
 constexpr int DUPLICATE_POLLS = 100; /* netd tries to remove a duplicate for 15 s */
 constexpr int REMOVAL_POLLS = 15;    /* until gossip has reported the end of other hosts' tasks */
 
+enum { SUFFIX_CURRENT, SUFFIX_FORMER, N_SUFFIXES };
+
+/*
+ * Compose and Swarm's stacks join their names with "_", and Quadlet has a prefix.  The suffix is valid in
+ * a host name, and leaves a service's name as much room as the former one.
+ */
+static const char *const suffixes[N_SUFFIXES] = { "-heddle", "_default" };
+
+bool own_overlay_is_name_of(const char *name, const char *service)
+{
+	const size_t len = strlen(service);
+
+	for (size_t i = 0; i < N_SUFFIXES; i++)
+		if (strncmp(name, service, len) == 0 && strcmp(name + len, suffixes[i]) == 0)
+			return true;
+
+	return false;
+}
+
+const char *own_overlay_get_service(const struct network *net)
+{
+	const char *service;
+
+	if (!net || net->scope != NETWORK_SWARM)
+		return nullptr;
+	service = network_pairs_get(&net->labels, REPLICA_LABEL);
+
+	return service && own_overlay_is_name_of(net->name, service) ? service : nullptr;
+}
+
 static bool is_marked(const struct network *net, const char *service)
 {
-	return net && net->scope == NETWORK_SWARM &&
-	       strcmp(network_pairs_get(&net->labels, REPLICA_LABEL) ?: "", service) == 0;
+	return strcmp(own_overlay_get_service(net) ?: "", service) == 0;
+}
+
+/* Return: the name of an existing overlay of @service, for free(); or NULL.  @preferred: may be NULL */
+static char *find_by_label(const struct host_conf *host_conf, const char *service,
+			   const char *preferred)
+{
+	AUTO_JSON json_t *networks = service_fetch_all_networks(host_conf);
+	const char *found = nullptr;
+
+	JSON_EACH(network, networks) {
+		const char *name = json_text(network, "name");
+
+		if (json_flag(network, "removed") || !own_overlay_is_name_of(name, service) ||
+		    !json_text_is(json_object_get(network, "labels"), REPLICA_LABEL, service))
+			continue;
+		if (preferred && strcmp(name, preferred) == 0)
+			return xstrdup(name);
+		/* Hosts may have chosen different names during an upgrade, and all must take the same. */
+		if (!found || strcmp(name, found) < 0)
+			found = name;
+	}
+
+	return found ? xstrdup(found) : nullptr;
+}
+
+char *own_overlay_choose_name(const struct host_conf *host_conf, const char *service,
+			      const char *current)
+{
+	char *existing = find_by_label(host_conf, service, current);
+	AUTO_JSON json_t *members = nullptr;
+	bool is_known_to_all;
+
+	if (existing)
+		return existing;
+	(void)netd_request_send(host_conf, "node.list", json_object(), NETD_REQUEST_MS, &members,
+				nullptr);
+	/* Without an answer, the safe name is the one that no Compose project joins. */
+	is_known_to_all = !members || (json_int(members, "features") & FEATURE_OWN_OVERLAY_NAME);
+
+	return xasprintf("%s%s", service,
+			 suffixes[is_known_to_all ? SUFFIX_CURRENT : SUFFIX_FORMER]);
 }
 
 static int count_namesakes(const struct host_conf *host_conf, const char *name)
@@ -61,10 +133,9 @@ static int create_overlay(const struct host_conf *host_conf, const char *name, c
 	return r < 0 ? r : 1;
 }
 
-int own_overlay_ensure(const struct host_conf *host_conf, const char *service, bool dry_run,
-		       struct err *e)
+int own_overlay_ensure(const struct host_conf *host_conf, const char *name, const char *service,
+		       bool dry_run, struct err *e)
 {
-	AUTO_FREE char *name = xasprintf(OWN_OVERLAY_NAME, service);
 	AUTO(store_clear) struct store s = { 0 };
 	const struct network *net;
 	int r = 0;
@@ -109,9 +180,8 @@ static int try_removal(const struct host_conf *host_conf, const char *name, cons
 	return network_remover_remove(&remover, net, e);
 }
 
-void own_overlay_remove(const struct host_conf *host_conf, const char *service)
+static void remove_overlay(const struct host_conf *host_conf, const char *name, const char *service)
 {
-	AUTO_FREE char *name = xasprintf(OWN_OVERLAY_NAME, service);
 	AUTO_JSON json_t *names = json_pack("[s]", name);
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO(references_clear) struct references refs = { .host_conf = host_conf, .store = &s };
@@ -136,4 +206,13 @@ void own_overlay_remove(const struct host_conf *host_conf, const char *service)
 			      "once it is unused, run heddle network rm %s", name);
 	else
 		engines_unregister_networks(host_conf, names);
+}
+
+void own_overlay_remove(const struct host_conf *host_conf, const char *service)
+{
+	for (size_t i = 0; i < N_SUFFIXES; i++) {
+		AUTO_FREE char *name = xasprintf("%s%s", service, suffixes[i]);
+
+		remove_overlay(host_conf, name, service);
+	}
 }

@@ -337,8 +337,7 @@ int podman_mirror_sync_networks(const struct host_conf *host_conf, struct err *e
 	return 0;
 }
 
-/* Whether the name of @net means another network to Podman. */
-static bool is_name_taken(const struct host_conf *host_conf, const struct network *net)
+bool podman_mirror_is_name_taken(const struct host_conf *host_conf, const struct network *net)
 {
 	AUTO_JSON json_t *doc = podman_mirror_load_file(host_conf->podman_network_dir, net->name);
 
@@ -358,7 +357,8 @@ static void report_obstacles(const struct host_conf *host_conf)
 		return;
 	obstacles = xcalloc(s.n_networks, sizeof(*obstacles));
 	for (size_t i = 0; i < s.n_networks; i++)
-		if (is_managed_by_netd(&s.networks[i]) && is_name_taken(host_conf, &s.networks[i]))
+		if (is_managed_by_netd(&s.networks[i]) &&
+		    podman_mirror_is_name_taken(host_conf, &s.networks[i]))
 			obstacles[i] = OBSTACLE_PODMAN_NAME;
 	obstacles_report_to_netd(host_conf, "podman", &s, obstacles);
 }

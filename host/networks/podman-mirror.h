@@ -30,6 +30,9 @@ void podman_mirror_remove_network(const struct host_conf *host_conf, const char 
 /* Delete the copy of Podman's network @name, under store_lock(), so that its removal is final. */
 void podman_mirror_delete_backup(const struct host_conf *host_conf, const char *name);
 
+/* Whether the name of @net means another network to Podman. */
+bool podman_mirror_is_name_taken(const struct host_conf *host_conf, const struct network *net);
+
 /* Reconcile all files.  Return: 0, or as store_lock() and store_load(). */
 int podman_mirror_sync_networks(const struct host_conf *host_conf, struct err *e);
 

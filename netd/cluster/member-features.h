@@ -24,6 +24,9 @@ struct member;
 /* Return: the bits of enum member_feature that this build announces. */
 uint32_t cluster_local_features(void);
 
+/* Return: those of these bits that all members announce, dead ones too.  @c must be up. */
+uint32_t cluster_get_common_features(const struct cluster *c);
+
 /* Whether @m runs a release before OLDEST_PEER_RELEASE.  A dead member may return, so it counts. */
 bool cluster_is_member_too_old(const struct member *m);
 

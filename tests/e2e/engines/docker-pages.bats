@@ -46,7 +46,7 @@ type_with_docker() {
 	TYPIST_HAS=service TYPIST_DIR=$BATS_TEST_TMPDIR TYPIST_PATH=$BATS_TEST_TMPDIR/bin:$PATH /usr/bin/python3 "$TOP_DIR/tests/system/docs/typist.py" \
 		-s 'A service' "$TOP_DIR/docs/from-git.md" "a=${HOST_PIDS[a]}" >"$BATS_TEST_TMPDIR/typed"
 	grep 'app.2: ready' "$BATS_TEST_TMPDIR/typed"
-	not docker_has a app_default
+	not docker_has a app-heddle
 }
 
 has_two_tasks() { [[ $(heddle a service ls --format '{{.Replicas}}') == 2/2 ]]; }

@@ -78,7 +78,7 @@ with_podman() {
 
 @test "without an engine nothing is created, and the errors lead on" {
 	fails_with 'neither docker nor podman' create --name shop bb
-	not heddle a network inspect shop_default
+	not heddle a network inspect shop-heddle
 	heddle a network create --driver overlay web
 	run create --network web --name=shop -p 8080:80 bb 'a b'
 	[[ $status == 125 && ${lines[0]} == *'neither docker nor podman'* ]]

@@ -117,31 +117,104 @@ owners_are() { netd_ask "$1" service.list | jq_true "[.services[] | select(.owns
 @test "two hosts share a service's own overlay, which goes with the last container; no other network is taken" {
 	local first
 	cluster_start a b
-	[[ $(heddle a service create --dry-run --json shop | changes) == 'network null shop_default, service null shop' ]]
+	[[ $(heddle a service create --dry-run --json shop | changes) == 'network null shop-heddle, service null shop' ]]
 	listed_are a network ''
 	heddle a service create --update -p 8080:80 shop &
 	first=$!
 	heddle b service create --update -p 8080:80 shop
 	wait $first
 	wait_for listed_are a service shop
-	listed_are a network shop_default
+	listed_are a network shop-heddle
 	fails_with 'already in use' heddle a service create -p 8080:80 other
-	listed_are a network shop_default
+	listed_are a network shop-heddle
 
-	container_attach a task --network shop_default:alias=shop
+	container_attach a task --network shop-heddle:alias=shop
 	run heddle a service rm shop
-	[[ $status == 0 && $output == *'network shop_default is kept'* ]] || fail "$output"
+	[[ $status == 0 && $output == *'network shop-heddle is kept'* ]] || fail "$output"
 	heddle a detach task
-	heddle a network create --update --driver overlay --allow-egress 192.0.2.1 shop_default
+	heddle a network create --update --driver overlay --allow-egress 192.0.2.1 shop-heddle
 	heddle a service create shop
 	heddle a service rm shop
 	listed_are a network ''
 
-	wait_for heddle a network create --update --driver overlay db_default
+	wait_for heddle a network create --update --driver overlay db-heddle
 	fails_with 'was not created for service db' heddle a service create db
-	heddle a service create --network db_default db
+	heddle a service create --network db-heddle db
 	heddle a service rm db
-	listed_are a network db_default
+	listed_are a network db-heddle
+}
+
+@test "an overlay with the former name is found by its label, and goes with its service" {
+	cluster_start a
+	heddle a network create --driver overlay --label heddle.service=shop shop_default
+	heddle a network create --driver overlay --label heddle.service=shop other
+	heddle a network create --driver overlay db_default
+	heddle a service create shop
+	heddle a service create --update --dry-run --exit-code shop
+	heddle a service create db
+	listed_are a network 'db-heddle db_default other shop_default'
+	heddle a service rm shop db
+	listed_are a network 'db_default other'
+}
+
+network_of() { netd_ask "$1" service.inspect "{\"name\": \"$2\"}" | jq -r .network; }
+
+# script HOST SERVICE: as the upgrade step in NEWS.md leaves it
+script() {
+	heddle "$1" network create --update --driver overlay --allow-egress 192.0.2.1 "$2_default"
+	heddle "$1" service create --update --network "$2_default" "$2"
+	[[ $(network_of "$1" "$2") == "$2_default" ]]
+	heddle "$1" network inspect "$2_default" | grep -F 192.0.2.1
+}
+
+@test "a script that names NAME_default keeps its allow-list on the service's network after the upgrade step" {
+	cluster_start a
+	heddle a network create --driver overlay --label heddle.service=old old_default
+	heddle a service create old
+	script a old
+	script a new
+	listed_are a network 'new_default old_default'
+}
+
+# bats test_tags=slow
+@test "a new own overlay has the former name while a member runs 3.1.0, and after a downgrade the line needs --network" {
+	local name
+	build_before 3.1.0 heddle
+	old() { HEDDLE=$OLD_BUILD/heddle "$@"; }
+	has_bit() { netd_ask a node.list | jq_true '.features / 4096 | floor % 2 == 1'; }
+	host_start a b
+	cluster_found a
+	NETD=$BEFORE cluster_join b a
+	settle a b
+	heddle a service create --update shop
+	old heddle b service create --update till
+	# The new command beside a netd that has not been restarted
+	heddle b service create --update early
+	settle a b
+	old heddle b service create --update --dry-run --exit-code shop
+	heddle a service create --update --dry-run --exit-code till
+	old script b listed
+	netd_stop b
+	wait_for not sees a b alive
+	[[ $(heddle a service create --dry-run --json away | changes) == 'network null away_default, service null away' ]]
+
+	netd_start b
+	wait_for has_bit
+	heddle a service create --update new
+	settle a b
+	for name in shop till early new; do heddle b service create --update --dry-run --exit-code $name; done
+	script b listed
+	listed_are b network 'early_default listed_default new-heddle shop_default till_default'
+	heddle b service rm till early
+
+	netd_stop b
+	NETD=$BEFORE netd_start b
+	wait_for not has_bit
+	settle a b
+	heddle a service create --update --dry-run --exit-code new
+	fails_with 'give --update and that --network' old heddle b service create --update new
+	old heddle b service create --update --network new-heddle new
+	listed_are b network 'listed_default new-heddle shop_default'
 }
 
 @test "two hosts create and change cluster networks at once" {

@@ -928,6 +928,19 @@ assert_served_by() {
 	[[ -z $errout ]] || fail "a warning about its own port"
 }
 
+@test "an ADD whose engine has reserved the port reads no other process" {
+	local calls=$BATS_TEST_TMPDIR/calls
+	local engine='import socket, subprocess, sys; s = socket.create_server(("", 8080)); sys.exit(subprocess.call(sys.argv[1:]))'
+	plug c1
+	capture feed "$(publishing "$(port_mapping 8080 80)")" in_ns host env ASAN_OPTIONS=detect_leaks=0 CNI_COMMAND=ADD CNI_CONTAINERID=c1 \
+		CNI_NETNS="$(netns_path c1)" CNI_IFNAME=eth0 CNI_PATH="$PLUGINS" \
+		python3 -IS -c "$engine" strace -D -qq -e trace=openat -o "$calls" "$PLUGINS/portmap"
+	assert_ok
+	[[ -z $errout ]] || fail "a warning about the engine's own socket"
+	wait_for grep -q '"/proc/[0-9]*/fd"' "$calls"
+	not grep '"/proc"' "$calls"
+}
+
 @test "another listener on the same port does not hide the port of another engine" {
 	local name address
 	cat >"$BATS_TEST_TMPDIR/server" <<-'END'

@@ -31,8 +31,6 @@
 
 #define ELEM_ROOM 512 /* one element with its key, data, comment and attribute headers */
 
-#define LEARNED_MAX 65535 /* elements that rules may add to a set; nft's own default */
-
 static bool is_verdict_map(const struct nft_set *set)
 {
 	return set->data[0] == NFT_TYPE_VERDICT || set->data[0] == NFT_TYPE_GOTO;
@@ -289,12 +287,14 @@ void nft_add_set(struct nft_batch *b, const struct nft_set *set)
 	}
 	if (set->is_interval)
 		put_concat_field_lengths(nlh, set);
-	if (set->timeout_s) {
+	/* The kernel allocates a hash table for this size at once: 1 MiB for 65,535 elements. */
+	if (set->max_elems) {
 		desc = mnl_attr_nest_start(nlh, NFTA_SET_DESC);
-		mnl_attr_put_u32(nlh, NFTA_SET_DESC_SIZE, htonl(set->max_elems ?: LEARNED_MAX));
+		mnl_attr_put_u32(nlh, NFTA_SET_DESC_SIZE, htonl(set->max_elems));
 		mnl_attr_nest_end(nlh, desc);
-		mnl_attr_put_u64(nlh, NFTA_SET_TIMEOUT, htobe64(1000ull * set->timeout_s));
 	}
+	if (set->timeout_s)
+		mnl_attr_put_u64(nlh, NFTA_SET_TIMEOUT, htobe64(1000ull * set->timeout_s));
 
 	if (set->comment)
 		end = write_comment_udata(end, NFTNL_UDATA_SET_COMMENT, set->comment);

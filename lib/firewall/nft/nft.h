@@ -94,7 +94,8 @@ struct nft_set {
 	 * the destination port.
 	 */
 	uint8_t raw_th_bit_offset, raw_bits;
-	uint32_t max_elems;	/* with @timeout_s: the most elements; 0: 65,535 */
+	/* With @timeout_s: the most elements.  0: the kernel sets 65,535 once a rule adds to the set. */
+	uint32_t max_elems;
 	bool filled_by_netlink; /* with @timeout_s: rules only renew its elements */
 };
 

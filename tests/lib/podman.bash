@@ -71,7 +71,8 @@ in_podman() { nsenter --target "$(podman "$1" inspect -f '{{.State.Pid}}' "$2")"
 # Podman is the one that tests/lib/bin/fetch has unpacked.  Its state is in the host's own /run and /var/lib, and its
 # networks are in the host's own /etc/containers/networks.  The host gets a private /etc, so a test may write resolv.conf.
 # `podman` in $PODMAN5_PATH is the same Podman, for programs that run it, such as heddle and Compose.
-# With HEDDLE_PODMAN=6, all of this is Podman 6, and PODMAN_MAJOR says so.
+# With HEDDLE_PODMAN=6, all of this is Podman 6, and PODMAN_MAJOR says so.  That is for root: rootless Podman 6 needs pasta,
+# and runs in `make test-engines SUITE=experimental`.
 
 PODMAN5_PATH=/run/podman5/bin
 PODMAN5_HOSTS=()

@@ -26,6 +26,7 @@ run_fix() { on_host a env PATH="$PODMAN5_PATH:${PLUGINS%/*}:$PATH" CNI_PATH="$PL
 is_online() { wait_for connects app "$OUTSIDE" 7000 && wait_for connects b "$HOST" 8080; }
 # The driver records a name and the ports a moment after the start.
 is_recorded() { heddle a ps --format '{{.Name}} {{.Ports}}' | grep -e "$1" >/dev/null; }
+has_no_time_wait() { [[ -z $(on_host a ss -Htn state time-wait 'sport = 8080') ]]; }
 is_healthy() { heddle a doctor; }
 
 # bats test_tags=slow
@@ -103,6 +104,8 @@ is_healthy() { heddle a doctor; }
 
 	said=$(findings | jq 'map(select(.severity != "note"))')
 	holds "$said" '(map(.check) | unique) == ["several-networks"]'
+	# Podman 6 cannot bind a port while the relay's connection is in TIME_WAIT (podman.md).
+	((PODMAN_MAJOR == 5)) || wait_for has_no_time_wait
 	run_fix "$(jq -r '.[0].fix' <<<"$said")"
 	PLACE_PIDS["app"]=$(podman5 a inspect -f '{{.State.Pid}}' app)
 	listen app 80

@@ -169,7 +169,10 @@ scenarios_create_options() {
 	differs vrf accepted refused outcome network more3 --ignore -o vrf=blue
 	differs unmanaged accepted refused outcome network more4 --ignore -o mode=unmanaged
 	differs two-subnets accepted refused outcome network more5 --ignore --subnet 10.86.0.0/24 --subnet 10.87.0.0/24
-	same bare-isolate accepted outcome network more6 --ignore -o isolate
+	# The driver of Podman 6 wants a value.
+	if ((PODMAN_MAJOR == 5)); then
+		same bare-isolate accepted outcome network more6 --ignore -o isolate
+	fi
 	network automatic
 	differs default-subnet '10.89.*.0/24' '10.*.0/20' pod network inspect --format '{{range .Subnets}}{{.Subnet}}{{end}}' automatic
 }
@@ -213,7 +216,11 @@ scenarios_ports() {
 	same port-from-localhost 'one 10.81.0.1' fetch host 127.0.0.1:8080
 	same port-from-host 'one *' fetch host "$HOST_IP:8080"
 	same port-from-neighbour 'one *' fetch two "$HOST_IP:8080"
-	same port-from-other-network 'one *' fetch far "$HOST_IP:8080"
+	if ((PODMAN_MAJOR == 5)); then
+		same port-from-other-network 'one *' fetch far "$HOST_IP:8080"
+	else
+		differs port-from-other-network-6 blocked 'one *' fetch far "$HOST_IP:8080"
+	fi
 	same port-at-loopback 'one 10.81.0.1' fetch host 127.0.0.1:8081
 	same port-at-loopback-from-outside blocked fetch outside "$HOST_IP:8081"
 	same port-at-ipv6-loopback blocked fetch host '[::1]:8081'
@@ -316,7 +323,11 @@ scenarios_isolation() {
 	same isolate-strict-from-false blocked fetch false 10.83.0.2
 	same isolate-strict-from-true blocked fetch true 10.83.0.2
 	same isolate-strict-to-false blocked fetch strict 10.81.0.2
-	differs isolate-default 'true *' blocked fetch usual 10.82.0.2
+	if ((PODMAN_MAJOR == 5)); then
+		differs isolate-default 'true *' blocked fetch usual 10.82.0.2
+	else
+		differs isolate-default-6 blocked 'false *' fetch usual 10.81.0.2
+	fi
 	differs isolate-strict-published blocked 'strict *' fetch false "$HOST_IP:8083"
 }
 

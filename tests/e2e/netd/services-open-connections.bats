@@ -324,7 +324,5 @@ assert_received() { wait_for 5 have_received "$@" || fail "in place of the messa
 	hold_all later broker b/broker-1
 
 	crowd push b/broker-1 news
-	assert_received news direct "${PATHS[@]/#/later-}"
-	known_fault "after a host's outage, a service's clients that only listen stay connected and receive nothing" \
-		'*listeners have received: nothing' assert_received news "${PATHS[@]/#/listener-}"
+	assert_received news direct "${PATHS[@]/#/later-}" "${PATHS[@]/#/listener-}"
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* blocked-task-ports - the local tasks that send from their published UDP port, but may only reply */
+/* blocked-task-ports - the local tasks whose datagrams from their published UDP port were dropped */
 #include "cli/doctor/cluster-checks.h"
 #include "cli/doctor/doctor.h"
 #include "host/why/service-vip.h"

@@ -479,6 +479,11 @@ sends_from_its_port() {
 	in_container b phone socat -u - "UDP4:$(host_ip outside):9,sourceport=5060" <<<"$1"
 	in_container b phone socat -u - "UDP6:[$(host_ip6 outside)]:9,sourceport=5060" <<<"$1"
 }
+# sends_to_internet TEXT: likewise to a public address of each family
+sends_to_internet() {
+	in_container b phone socat -u - UDP4:203.0.113.7:9,sourceport=5060 <<<"$1"
+	in_container b phone socat -u - 'UDP6:[2001:db8:7::7]:9,sourceport=5060' <<<secret
+}
 has_left() { sends_from_its_port "$1" && captured "$1"; }
 doctor_names_phone() { [[ $(heddle b doctor) == *'datagrams that phone sent'*'UDP port 5060'*mode=host* ]]; }
 
@@ -490,18 +495,23 @@ publish_phone() {
 	heddle a service create --network vault -p 5060:5060/udp sip
 	container_attach b phone --network vault --alias sip
 	wait_for eval 'on_host b nft list set inet heddle_services served6 | grep -q 5060'
+	on_host b ip route add 203.0.113.7 via "$(host_ip outside)"
+	on_host b ip route add 2001:db8:7::7 via "$(host_ip6 outside)"
 	capture_start
 }
 
 # Without a conntrack entry, a late answer is the same as such a datagram.
-@test "a task only replies from its published UDP port, until the port has mode=host" {
+@test "from its published UDP port a task sends only to public IPv4 addresses, until the port has mode=host" {
 	cluster_start a b
 	host_start outside
 	publish_phone -o encrypted
 	host_background outside socat -u UDP-RECV:9 /dev/null
 	wait_for_server udp 9 on_host outside
 	not doctor_names_phone
+	on_host b nft list set inet heddle_services confined | grep -q elements
 	sends_from_its_port secret
+	sends_to_internet ringing
+	wait_for captured ringing
 	in_container b phone socat -u - "UDP:$(host_ip outside):9" <<<other-port
 	wait_for captured other-port
 	wire_is_clean last
@@ -513,6 +523,25 @@ publish_phone() {
 	not doctor_names_phone
 }
 
+# bats test_tags=slow
+@test "the upgrade lets a running task send from its published port, and the previous release keeps the drop of the rest" {
+	has_rung() { sends_to_internet ringing && captured ringing; }
+	need_release '' netd
+	NETD=$OLD_BUILD/netd cluster_start a b
+	host_start outside
+	publish_phone -o encrypted
+	sends_to_internet secret
+	netd_stop b
+	netd_start b
+	wait_for has_rung
+	sends_from_its_port secret
+	netd_stop b
+	NETD=$OLD_BUILD/netd netd_start b
+	settle a b
+	sends_from_its_port secret
+	wire_is_clean last
+}
+
 @test "a task only replies from its published UDP port in a cluster with a tunnel" {
 	host_start a b outside
 	netd_run a init --tunnel
@@ -520,6 +549,7 @@ publish_phone() {
 	cluster_join b a
 	publish_phone
 	sends_from_its_port secret
+	sends_to_internet secret
 	wire_is_clean last
 	doctor_names_phone
 }

@@ -81,12 +81,7 @@ prepare_call-out() {
 has_second_port() { on_machine "$1" nft list set inet heddle_services served4 | grep -qw 5060; }
 cause_call-out() {
 	wait_for peer_answers 5061
-	if [[ -n ${HEDDLE_PUBLIC:-} ]]; then
-		known_fault 'on hosts with public addresses, a task cannot send from its published UDP port' \
-			'the peer does not answer a datagram from port 5060' assert_peer_answers 5060
-	else
-		assert_peer_answers 5060
-	fi
+	assert_peer_answers 5060
 }
 undo_call-out() {
 	daemon_stop outside peer

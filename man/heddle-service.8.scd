@@ -54,9 +54,9 @@ status is 1, but the service exists.
 
 *--network* _NETWORK_
 	The overlay network of the service and its tasks, by name or ID. It must not have *--disable-dns*.
-	With _COMMAND_ or _IMAGE_, repeat the option to connect the tasks to further networks. On a further overlay, the service's name resolves to
+	With _COMMAND_ or _IMAGE_, repeat the option to connect the tasks to further networks. On a further overlay, the service's name and _tasks.NAME_ resolve to
 	the tasks that may serve, unless a service or container on any of the client's networks has that name. There is no VIP, so a proxy
-	must resolve the name again. Podman gives a task the name as an ordinary alias on all its networks, which follows draining but not health.
+	must resolve the name again. Podman gives a task the name as an ordinary alias on all its networks, which also resolves before the task has passed its first health check.
 
 	Without this option, the service gets an overlay of its own, _SERVICE_-heddle, with the label *heddle.service=*_SERVICE_. *service rm* removes it
 	once no container uses it, on the last host that has tasks. A network of that name without the label is neither used nor removed, and no task

@@ -13,6 +13,15 @@ bool task_names_is_added(const struct endpoint_info *info, size_t index)
 	return index > 0 && index < info->n_names && *info->names[index] == *DERIVED_NAME_MARK;
 }
 
+bool task_names_is_unhealthy(const struct endpoint_info *info, const char *name)
+{
+	char derived[sizeof(DERIVED_NAME_MARK) + ENDPOINT_NAME_MAX];
+
+	snprintf(derived, sizeof(derived), DERIVED_NAME_MARK "%s", container_name_strip_mark(name));
+
+	return endpoint_health(info, derived) == ENDPOINT_UNHEALTHY;
+}
+
 struct endpoint *task_names_next_sibling(const struct endpoint *ep, const struct endpoint *previous)
 {
 	struct endpoint *other = previous ? previous->next : ep->nets->endpoints;

@@ -24,6 +24,12 @@ void task_names_describe_endpoint(const struct endpoint *ep, struct endpoint_inf
 /* Whether the name at @index is one of those. */
 bool task_names_is_added(const struct endpoint_info *info, size_t index);
 
+/*
+ * Whether @name is such an unhealthy name, or an alias that equals one.  Podman's --network-alias applies
+ * to all of a container's networks.
+ */
+bool task_names_is_unhealthy(const struct endpoint_info *info, const char *name);
+
 /* Iterate over the published endpoints of @ep's container on other networks.  @previous: NULL at first */
 struct endpoint *task_names_next_sibling(const struct endpoint *ep,
 					 const struct endpoint *previous);

@@ -371,6 +371,28 @@ page_names() { page_lines | sed '1,/heddle network create/d'; }
 	answers a <<<"web web A soon: NOERROR $IP4_web"
 }
 
+both_are_healthy() { netd_ask a service.inspect '{"name": "shop"}' | jq_true '[.tasks[].health] == ["healthy", "healthy"]'; }
+
+# Podman's --network-alias applies to all of a container's networks.
+# bats test_tags=slow
+@test "on another overlay, a service's name omits an unhealthy task that has it as an alias there too" {
+	names_start a b
+	heddle a network create --driver overlay --dns back
+	network_everywhere back a b
+	join a proxy
+	join a one --alias shop
+	join b two --alias shop
+	heddle a attach --network back --alias shop one
+	heddle b attach --network back --alias shop two
+	container_serve a one "SYSTEM:echo one"
+	container_serve b two "SYSTEM:echo two"
+	heddle a service create --network back --health-tcp 80 --health-interval 100ms --health-retries 1 shop
+	wait_for both_are_healthy
+	in_container b two nft 'table inet sick { chain input { type filter hook input priority 0; tcp dport 80 reject with tcp reset; }; }'
+	answers a <<<"proxy shop A soon: NOERROR $IP4_one"
+	answers a <<<"proxy tasks.shop A soon: NOERROR $IP4_one"
+}
+
 @test "on another overlay of its tasks, a service's name gives those that may serve, unless a container has it" {
 	names_start a b
 	heddle a network create --driver overlay --dns back
@@ -384,6 +406,7 @@ page_names() { page_lines | sed '1,/heddle network create/d'; }
 	heddle a service create --network back shop
 	answers a <<<"proxy shop A soon times=2: $(in_turn "$IP4_one" "$IP4_two")"
 	answers b <<<"gateway shop.warp AAAA soon times=2: $(in_turn "$IP6_one" "$IP6_two")"
+	answers a <<<"proxy tasks.shop A soon times=2: $(in_turn "$IP4_one" "$IP4_two")"
 
 	heddle a service drain one
 	answers a <<<"proxy shop A soon: NOERROR $IP4_two"
@@ -394,6 +417,7 @@ page_names() { page_lines | sed '1,/heddle network create/d'; }
 	heddle a service update --health-tcp 80 --health-interval 100ms --health-retries 1 shop
 	answers a <<<"proxy shop A soon: NOERROR $IP4_one"
 	answers b <<<"gateway shop A soon: NOERROR $IP4_one"
+	answers b <<<"gateway tasks.shop A soon: NOERROR $IP4_one"
 
 	join b namesake --alias shop
 	answers a <<<"proxy shop A soon: NOERROR $IP4_namesake"

@@ -265,6 +265,12 @@ static bool is_on_dockers_own_network(const char *name)
 	return false;
 }
 
+/* Whether the answer for @name may depend on the order of the container's networks. */
+static bool is_order_relevant(const struct lookup *l, const char *name)
+{
+	return l->n_zones != 1 || is_on_dockers_own_network(name);
+}
+
 /*
  * A container runs before `docker inspect` responds, and its first query is often for its database.
  * Return: whether @zones have been ranked again.
@@ -273,7 +279,7 @@ static bool wait_for_network_order(struct lookup *l, const char *name, struct ra
 {
 	const int64_t deadline = l->state_file.loaded_at_ms + ORDER_WAIT_MS;
 
-	if (clock_ms() >= deadline || (l->n_zones == 1 && !is_on_dockers_own_network(name)))
+	if (clock_ms() >= deadline || !is_order_relevant(l, name))
 		return false;
 	while (!rank_dns_zones(l, zones) && clock_ms() < deadline)
 		wait_for_changes(l);
@@ -404,6 +410,19 @@ static bool should_ask_starting_docker(const struct lookup *l, const char *name)
 	       docker_dns_choose_upstream(&view, name) == DOCKER_DNS_DOCKER;
 }
 
+/* Whether a container of another host has @name in @zone.  netd writes its ID as ID@NODE. */
+static bool has_remote_container(const struct dns_zone *zone, const char *name)
+{
+	const struct zone_entry *entry;
+	size_t cursor = 0;
+
+	while ((entry = zone_find_entry(zone, NAMES_NAME, name, &cursor)))
+		if (!entry->is_stopping_or_unhealthy && strchr(entry->container_id, '@'))
+			return true;
+
+	return false;
+}
+
 /* heddle has found @q's name on the network at @position.  Decide whether to ask Docker too. */
 static struct lookup_verdict judge_found_name(const struct lookup *l, const struct dns_query *q,
 					      size_t position)
@@ -415,11 +434,13 @@ static struct lookup_verdict judge_found_name(const struct lookup *l, const stru
 	lookup_verdict_clear(&v);
 	if (position != SIZE_MAX)
 		return check_preceding_networks(l, q, position);
+	v.result = LOOKUP_FOUND;
+	/* Docker's resolver would answer with this host's containers alone. */
+	if (!is_order_relevant(l, q->name) && has_remote_container(l->zones, q->name))
+		return v;
 	/* After a reboot, another stack's names may be saved before this container's order. */
 	if (is_known_to_docker(l, q->name) || should_ask_starting_docker(l, q->name))
 		v.result = LOOKUP_FALLBACK;
-	else
-		v.result = LOOKUP_FOUND;
 
 	return v;
 }

@@ -104,6 +104,47 @@ both_kinds() {
 	wait_for prints '' avoided vault
 }
 
+# forward_to_both: host a forwards a port to tasks on b and c, and has no container
+forward_to_both() {
+	local host
+	heddle a network create --scope swarm open
+	network_everywhere open b c
+	for host in b c; do
+		container_attach "$host" task --network open --alias shop
+		container_serve "$host" task "SYSTEM:echo $host"
+	done
+	heddle a service create --network open -p 8080:80 shop
+	wait_for answered_by 'b c' 127.0.0.1/8080
+}
+
+@test "a host that only forwards a port avoids the task that its VXLAN does not reach" {
+	cluster_start a b c
+	forward_to_both
+	shut c "ip saddr $(host_ip a)"
+	wait_for prints c avoided shop
+	wait_for answered_by b 127.0.0.1/8080
+	prints 'vxlan none ok' ways a
+	run heddle a doctor
+	[[ $output == *'arrives at node c by VXLAN'* && $output != *'node b'* ]]
+
+	on_host c nft delete table inet shut
+	wait_for answered_by 'b c' 127.0.0.1/8080
+	wait_for prints '' ways a
+}
+
+# bats test_tags=slow
+@test "a host that only forwards a port keeps using a node of the previous release, which sends it no probes" {
+	need_release '' netd
+	cluster_start a b c
+	netd_stop b
+	NETD=$OLD_BUILD/netd netd_start b
+	forward_to_both
+	shut c "ip saddr $(host_ip a)"
+	wait_for prints c avoided shop
+	wait_for answered_by b 127.0.0.1/8080
+	prints 'vxlan none ok' ways a
+}
+
 # bats test_tags=slow
 @test "a way without probes is dead if the node is cut off, but not if only WireGuard is blocked" {
 	local host

@@ -145,3 +145,32 @@ races() {
 @test "one line on three hosts at once leaves one service with its overlay, with many seeds" {
 	races {3..26}
 }
+
+# bats test_tags=slow
+@test "a service on the newer of two own overlays keeps it, the other host's line fails, and the manual's steps leave one of each" {
+	local second newer host
+	services_start a b
+	# Each host needs ranges of its own before the partition.
+	heddle b network create --driver overlay first
+	cut a
+	# As far as a slow command has come
+	heddle a network create --driver overlay --label heddle.service=shop shop-heddle
+	second=$EPOCHSECONDS
+	is_later() { ((EPOCHSECONDS > second)); }
+	wait_for is_later
+	heddle b service create --update -p 8080:80 shop
+	newer=$(netd_ask b service.list | jq -r '.services[].networkID')
+	joined
+	wait_for listed_are a network 'first shop-heddle shop-heddle web'
+	fails_with 'two networks have that name' heddle a service create --update -p 8080:80 shop
+	listed_are b service shop
+	listed_are b network 'first shop-heddle shop-heddle web'
+
+	[[ $(heddle a doctor) == *"heddle network rm $newer"* ]]
+	heddle b service rm shop
+	settle a b
+	heddle a network rm "$newer"
+	settle a b
+	for host in a b; do heddle $host service create --update -p 8080:80 shop; done
+	for host in a b; do wait_for is_whole $host shop; done
+}

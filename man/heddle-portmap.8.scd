@@ -234,6 +234,9 @@ A new TCP connection that exceeds a limit is reset, and the relay logs that at m
 A new UDP flow that exceeds a limit replaces the least recently used flow. UDP flows expire after 90 idle seconds, or as soon as their
 port is mapped elsewhere.
 
+When short connections have left every port of _net.ipv4.ip_local_port_range_ in TIME_WAIT, the relay reuses ports from the upper half of that range,
+about as many as are open at once. The host's programs cannot connect from those meanwhile. The container must not have switched TCP timestamps off.
+
 New UDP flows wait in a queue for each port, and the ports take turns. A port that gets more than the relay can open loses only its own excess.
 Its queue holds 1024 flows and up to 1.7 MiB, and all queues together 16 MiB. An open flow buffers up to 512 KiB of replies, or _net.core.rmem_default_ if that is more.
 

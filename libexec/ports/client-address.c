@@ -234,14 +234,13 @@ bool client_address_can_be_shown(const struct rules *rules, struct nl *route_nl,
 				  nullptr) == 0;
 }
 
-/* connect() chooses the port, so that it is unique only for this destination. */
-int client_address_bind(int fd, const union address *client)
+int client_address_bind(int fd, const union address *client, uint16_t port)
 {
 	const bool v4 = client->any.sa_family == AF_INET;
 	union address local = *client;
 	const int on = 1;
 
-	local.ip4.sin_port = 0;
+	local.ip4.sin_port = htons(port);
 	if (setsockopt(fd, v4 ? IPPROTO_IP : IPPROTO_IPV6, v4 ? IP_TRANSPARENT : IPV6_TRANSPARENT,
 		       &on, sizeof(on)) < 0 ||
 	    setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof(on)) < 0 ||

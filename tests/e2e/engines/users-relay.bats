@@ -194,6 +194,33 @@ redirect_port_80() {
 	lan_sees '192.168.77.9 to 10.90.0.*' 192.168.77.9 80
 }
 
+@test "a client's short connections outnumber the host's local ports, and leave the lower and the reserved ones alone" {
+	local range source
+	# Prints the sources that the container saw.  The client closes first.
+	local client='import socket, sys
+for _ in range(100):
+    with socket.create_connection((sys.argv[1], 8090), 20) as s: print(s.recv(100).decode())'
+	local server='import os, socket, threading
+def serve(s, peer):
+    with s: s.sendall(f"{peer[0]} {peer[1]}".encode()); s.recv(1)
+listener = socket.create_server(("", 90))
+print(os.getpid(), flush=True)
+while True: threading.Thread(target=serve, args=listener.accept()).start()'
+	local pid seen=$BATS_TEST_TMPDIR/seen
+	bare pid alice
+	as alice heddle attach --network web --name short -p 8090:90 "$pid"
+	read -r pid < <(on_host a nsenter --target "$pid" --net -- python3 -IS -c "$server" 3>&- 4>&-)
+	PIDS+=" $pid"
+	wait_for lan_sees '192.168.77.9 *' 192.168.77.9 8090
+	range=$(on_host a sysctl -n net.ipv4.ip_local_port_range)
+	on_host a sysctl -qw net.ipv4.ip_local_port_range='20000 20031' net.ipv4.ip_local_reserved_ports=7,20029-20030
+	for source in 192.168.77.1 fd00:77::1; do in_container a lan python3 -IS -c "$client" $source; done >"$seen" || :
+	on_host a sysctl -qw net.ipv4.ip_local_port_range="$range" net.ipv4.ip_local_reserved_ports=
+	[[ $(cut -d ' ' -f 1 "$seen" | uniq -c | xargs) == '100 192.168.77.9 100 192.0.0.8' ]]
+	not grep -E ' 200(29|30)$' "$seen"
+	[[ -z $(head -n 100 "$seen" | sort | uniq -d | awk '$2 < 20016') ]]
+}
+
 @test "while the relay is dead the user's proxy serves nobody else, and heddle-users starts it again" {
 	local pid
 	publish

@@ -28,6 +28,7 @@ teardown() {
 	on_host a sh -c 'iptables -t nat -F PREROUTING; ip6tables -t nat -F PREROUTING'
 	[[ $BATS_TEST_DESCRIPTION != *'ingress list'* ]] || heddle a network update --opt-rm allow-ingress dual
 	users_clean
+	[[ $BATS_TEST_DESCRIPTION != 'on a LAN bridge'* ]] || { heddle a network rm lanbr; on_host a ip link delete br-lan; }
 }
 
 # is_seen SOURCE [PORT]: by TCP and by UDP
@@ -219,6 +220,38 @@ while True: threading.Thread(target=serve, args=listener.accept()).start()'
 	[[ $(cut -d ' ' -f 1 "$seen" | uniq -c | xargs) == '100 192.168.77.9 100 192.0.0.8' ]]
 	not grep -E ' 200(29|30)$' "$seen"
 	[[ -z $(head -n 100 "$seen" | sort | uniq -d | awk '$2 < 20016') ]]
+}
+
+# on_lan_bridge GATEWAY: the network lanbr, on a bridge with the machine lan, which also has 198.51.100.7
+on_lan_bridge() {
+	on_host a sh -ec 'ip address flush dev lan0; ip link add br-lan up type bridge; ip link set lan0 master br-lan
+		ip address add 192.168.77.1/24 dev br-lan; ip route replace default via 192.168.77.9
+		ip -netns lan address add 198.51.100.7/32 dev lo'
+	heddle a network create -o com.docker.network.bridge.name=br-lan -o com.docker.network.bridge.inhibit_ipv4=true \
+		--subnet 192.168.77.0/24 --gateway "$1" --ip-range 192.168.77.128/26 lanbr
+	allow 'alice lanbr'
+	proxied one 8080 lanbr
+	[[ $(heddle a ps) == *8080* ]]
+}
+
+# bats test_tags=br_netfilter
+@test "on a LAN bridge the relay serves a port while br_netfilter is on, and otherwise the proxy" {
+	local filter answer
+	on_lan_bridge 192.168.77.9
+	on_host a test -d /proc/sys/net/bridge || skip "kernel: no br_netfilter"
+	for filter in 1 0 1; do
+		on_host a sysctl -qw net.bridge.bridge-nf-call-iptables=$filter
+		answer='198.51.100.7 to 192.168.77.1'
+		((filter == 0)) || answer+='??'
+		wait_for lan_sees "$answer" 198.51.100.7 8080 tcp 1
+	done
+}
+
+# bats test_tags=slow
+@test "on a LAN bridge whose gateway is the host, the relay needs no br_netfilter" {
+	on_host a sysctl -qew net.bridge.bridge-nf-call-iptables=0
+	on_lan_bridge 192.168.77.1
+	wait_for lan_sees '198.51.100.7 to 192.168.77.1??' 198.51.100.7 8080
 }
 
 @test "while the relay is dead the user's proxy serves nobody else, and heddle-users starts it again" {

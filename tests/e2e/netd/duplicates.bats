@@ -64,6 +64,7 @@ relay() {
 line() { HEDDLE_NETD_SOCKET=/run/$2.sock heddle "$1" service create --update "${@:3}" "$2"; }
 ids_of() { netd_ask "$1" service.list | jq -r --arg name "$2" '.services | map(select(.name == $name)) | sort_by(.created, .id)[].id'; }
 count_is() { [[ $(ids_of "$1" "$2" | wc -l) == "$3" ]]; }
+is_later_than() { ((EPOCHSECONDS > $1)); } # ages are whole seconds
 
 # is_whole HOST SERVICE: there is one of that name, with its port, on a network that has its own name
 is_whole() {
@@ -80,14 +81,12 @@ three_hosts() {
 }
 
 @test "a command that has found the newer duplicate goes on with the older one" {
-	local gate=$BATS_TEST_TMPDIR/gate older second command host
+	local gate=$BATS_TEST_TMPDIR/gate older command host
 	three_hosts
 	cut a
 	# The label keeps netd from removing the newer one, so only the command chooses.
 	older=$(heddle a service create --network web -p 8080:80 --label by=a shop)
-	second=$EPOCHSECONDS
-	is_later() { ((EPOCHSECONDS > second)); }
-	wait_for is_later
+	wait_for is_later_than "$EPOCHSECONDS"
 	heddle b service create --network web -p 8080:80 shop
 	wait_for count_is c shop 1
 	relay c shop 0 "$gate"
@@ -148,16 +147,14 @@ races() {
 
 # bats test_tags=slow
 @test "a service on the newer of two own overlays keeps it, the other host's line fails, and the manual's steps leave one of each" {
-	local second newer host
+	local newer host
 	services_start a b
 	# Each host needs ranges of its own before the partition.
 	heddle b network create --driver overlay first
 	cut a
 	# As far as a slow command has come
 	heddle a network create --driver overlay --label heddle.service=shop shop-heddle
-	second=$EPOCHSECONDS
-	is_later() { ((EPOCHSECONDS > second)); }
-	wait_for is_later
+	wait_for is_later_than "$EPOCHSECONDS"
 	heddle b service create --update -p 8080:80 shop
 	newer=$(netd_ask b service.list | jq -r '.services[].networkID')
 	joined

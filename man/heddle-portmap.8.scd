@@ -231,7 +231,7 @@ forbids a relayed connection also closes it.
 The limits are lower in proportion if the hard limit on open files is below 131072 for TCP, or 65536 for UDP.
 
 A new TCP connection that exceeds a limit is reset, and the relay logs that at most once a minute.
-A new UDP flow that exceeds a limit replaces the least recently used flow. UDP flows expire after 90 idle seconds, or as soon as their
+A new UDP flow that exceeds a limit replaces the least recently used flow. UDP flows expire when they have been idle for _net.netfilter.nf_conntrack_udp_timeout_stream_, by default 120 seconds, or as soon as their
 port is mapped elsewhere.
 
 When short connections have left every port of _net.ipv4.ip_local_port_range_ in TIME_WAIT, the relay reuses ports from the upper half of that range,

@@ -17,7 +17,6 @@
 #include "lib/base/memory.h"
 #include "libexec/ports/ports.h"
 
-#define TIMEOUT_S  90.0 /* idle time after which a flow expires */
 #define KEPT_BYTES 2048 /* largest datagram that is kept for the fallback to IPv4 */
 
 struct udp_flow {
@@ -385,8 +384,10 @@ void udp_relay_close_flows(struct worker *w)
 
 void udp_relay_expire_flows(struct worker *w)
 {
+	const ev_tstamp timeout_s = w->generations->udp_timeout_s;
+
 	for (struct flow *f = TAILQ_LAST(&w->udp_flows.list, flow_list), *newer;
-	     f && ev_now(w->loop) - f->last_active > TIMEOUT_S; f = newer) {
+	     f && ev_now(w->loop) - f->last_active > timeout_s; f = newer) {
 		newer = TAILQ_PREV(f, flow_list, list);
 		close_udp_flow((struct udp_flow *)f);
 	}

@@ -104,8 +104,12 @@ static void check_network_labels(struct doctor *d, const struct network *net)
 static void check_compose_network(struct doctor *d, const char *name)
 {
 	AUTO_JSON json_t *doc = podman_mirror_load_file(d->host_conf->podman_network_dir, name);
-	const enum compose_verdict verdict = compose_check_network(doc, COMPOSE_STORED);
+	enum compose_verdict verdict;
 
+	/* A mirror has the labels of its network, which Podman has not created. */
+	if (podman_mirror_is_mirror(doc))
+		return;
+	verdict = compose_check_network(doc, COMPOSE_STORED);
 	if (verdict == COMPOSE_NO_LABEL)
 		doctor_report(d, CAUSE_COMPOSE_OPTIONS_DROPPED, name);
 	else if (verdict == COMPOSE_OTHER_HASH)

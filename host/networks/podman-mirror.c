@@ -110,7 +110,7 @@ static void save_podman_network(const char *dir_path, const char *name, const js
 /* ---- mirrors ------------------------------------------------------------------- */
 
 /* A mirror's ID is the hash of its name; an alias that a user created in Podman has a random ID. */
-static bool is_podman_mirror(const json_t *doc)
+bool podman_mirror_is_mirror(const json_t *doc)
 {
 	char id[NETWORK_ID_DIGITS + 1];
 
@@ -150,7 +150,7 @@ static void write_podman_mirror(const struct host_conf *host_conf, const struct 
 	(void)json_object_set(wanted, "network_dns_servers",
 			      json_object_get(existing, "network_dns_servers"));
 	if (wanted && strcmp(name, DEFAULT_NETWORK) != 0 &&
-	    (!existing || (is_podman_mirror(existing) && !json_equal(existing, wanted))))
+	    (!existing || (podman_mirror_is_mirror(existing) && !json_equal(existing, wanted))))
 		save_podman_network(host_conf->podman_network_dir, name, wanted, existing);
 }
 
@@ -187,7 +187,7 @@ static void delete_stale_podman_mirror(const struct host_conf *host_conf, const 
 	    store_may_have_unreadable(s, target_network))
 		return;
 	doc = podman_mirror_load_file(host_conf->podman_network_dir, name);
-	if (is_podman_mirror(doc))
+	if (podman_mirror_is_mirror(doc))
 		delete_podman_network(host_conf->podman_network_dir, name);
 }
 

@@ -21,6 +21,9 @@ struct network;
 /* Return: the file of Podman's network @name in @dir, owned by the caller; NULL if it cannot be read. */
 json_t *podman_mirror_load_file(const char *dir, const char *name);
 
+/* Whether heddle has written Podman's network @doc as a mirror.  @doc: may be NULL */
+bool podman_mirror_is_mirror(const json_t *doc);
+
 /* Write the mirror, unless Podman has a network of its own by that name. */
 void podman_mirror_add_network(const struct host_conf *host_conf, const struct network *net);
 

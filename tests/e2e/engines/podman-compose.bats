@@ -168,6 +168,9 @@ assert_is_refused() {
 	create labelled '"heddle.opt.dns": "true"'
 	create overridden '"heddle.ignore-driver-opts": "true"'
 	podman5 a network create --driver heddle --label com.docker.compose.network=default old
+	# Podman has only a mirror of this network, as of those that Compose creates through Docker.
+	heddle a network create --label com.docker.compose.network=default mirrored
+	podman5 a network exists mirrored
 	with_podman doctor --json | jq_true 'length == 1 and (.[0].finding | test("driver_opts for the network old,.*will fail"))'
 }
 
@@ -183,6 +186,7 @@ assert_is_refused() {
 		'driver_opts: {com.docker.network.bridge.enable_icc: "false"}, labels: {heddle.opt.icc: "false"'
 		'ipam: {config: [{subnet: 10.77.2.0/24, aux_addresses: {nas: 10.77.2.9}}]}, labels: {'"$dns"
 		'ipam: {options: {a: b}}, labels: {'"$dns"
+		'ipam: {config: [{subnet: 10.77.3.0/24, ip_range: 10.77.3.130/25}]}, labels: {'"$dns"
 		'enable_ipv6: true, ipam: {config: [{subnet: "fd00:0077::/64"}]}, labels: {'"$dns"
 		"driver_opts: {allow-egress: internet}, labels: {$NINE_LABELS"
 	)

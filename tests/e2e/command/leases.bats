@@ -4,7 +4,7 @@
 # leases - lease files that were deleted under running containers, those of an earlier boot, and those of another name on one bridge
 #
 # covers: ipam/{host-local,dead-owner,lease,lease-index}.* lib/cni/attach-record.* ipam/host-local-conf.c
-# covers: ipam/bridge-neighbours.* cli/doctor/duplicate-addresses.c
+# covers: ipam/bridge-neighbours.* cli/doctor/duplicate-addresses.c tests/stored/lease-index-*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
@@ -135,6 +135,19 @@ assert_gets() {
 	assert_gets beta b 10.55.0.2
 	assert_gets beta c 10.55.0.3
 	assert_gets alpha d 10.55.0.4
+}
+
+@test "a stored index is replaced by one that has the leases, and still leads to the other name's containers" {
+	local index=$CACHE_DIR/networks/beta/.heddle-index
+	netns_add c
+	shared_write alpha
+	shared_write beta
+	assert_gets alpha a 10.55.0.2
+	assert_gets beta b 10.55.0.3
+	zcat "$TOP_DIR/tests/stored/lease-index-1.gz" >"$index"
+	rm "$CACHE_DIR/networks/beta/last_reserved_ip.0"
+	assert_gets beta c 10.55.0.4
+	cmp -n 8 "$index" <(zcat "$TOP_DIR/tests/stored/lease-index-1.gz")
 }
 
 # records_read NETWORK CONTAINER: how many records of attachments its ADD reads

@@ -257,7 +257,7 @@ These options ask for what heddle does anyway, and are accepted but not stored: 
 
 *encrypted*, *secure* (overlay; boolean)
 	Encrypt container traffic between hosts with WireGuard. *-o encrypted* needs no value. The default is true if a node's address is public;
-	the command then fails unless a WireGuard handshake succeeds with every live node.
+	the command then fails unless probes cross WireGuard to every live node and back. A dry run sends none.
 
 *com.docker.network.driver.overlay.vxlanid_list*, *vni* (overlay; 1 to 16777215, default a free one)
 	The VXLAN network identifier (VNI).

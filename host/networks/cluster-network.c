@@ -55,7 +55,7 @@ bool store_has_service_network(const struct store *s)
 }
 
 int cluster_network_create(const struct host_conf *host_conf, const struct network *net,
-			   struct err *e)
+			   bool dry_run, struct err *e)
 {
 	AUTO(netd_closep) struct netd *netd = NULL;
 	AUTO_JSON json_t *params = network_metadata_to_json(net);
@@ -73,7 +73,8 @@ int cluster_network_create(const struct host_conf *host_conf, const struct netwo
 				network_scope_str(net->scope));
 
 	notice_wait_begin("the cluster's other hosts");
-	r = netd_call(netd, "network.create", params, TIMEOUT_MS, &response, e);
+	r = netd_call(netd, dry_run ? "network.preview" : "network.create", params, TIMEOUT_MS,
+		      &response, e);
 	notice_wait_end();
 	warning = json_text_or(response, "warning", NULL);
 	if (warning)

@@ -32,6 +32,7 @@ bool store_has_service_network(const struct store *s);
 /**
  * cluster_network_create() - create a network on all nodes
  * @net:	the user's options; netd chooses missing ones
+ * @dry_run:	only have netd check them
  *
  * When this returns, the network exists here, and on all live nodes that were
  * notified.
@@ -39,7 +40,7 @@ bool store_has_service_network(const struct store *s);
  * Return: 0; -EAGAIN or another errno if netd does not answer; or netd's error.
  */
 int cluster_network_create(const struct host_conf *host_conf, const struct network *net,
-			   struct err *e);
+			   bool dry_run, struct err *e);
 
 /**
  * cluster_network_inspect() - add the data of other nodes

@@ -3,8 +3,8 @@
  * default-encryption - whether a new overlay is encrypted although it lacks the option
  *
  * The overlay is encrypted if netd.conf has encrypt = all, or if a member's address is public.  In the second
- * case the administrator may not have opened WireGuard's ports, so netd first tests a handshake with every
- * live member (port-encryption.c).
+ * case the administrator may not have opened WireGuard's ports, or accepted VXLAN inside it.  So netd first
+ * probes the encrypted hop of published ports, which needs the same, to every live member (port-encryption.c).
  */
 #include <errno.h>
 #include <sys/stat.h>
@@ -91,11 +91,10 @@ int default_encryption_apply(const struct networks *nets, struct network_def *de
 	return r == 0;
 }
 
-int default_encryption_check_handshakes(const struct networks *nets, const char *network,
-					struct err *e)
+int default_encryption_check_path(const struct networks *nets, const char *network, struct err *e)
 {
 	struct err why;
-	const int r = port_encryption_check_sessions(nets, &why);
+	const int r = port_encryption_check_hops(nets, tunnel_probes_is_hop_proven, &why);
 
 	if (r == 0)
 		return 0;
@@ -103,9 +102,12 @@ int default_encryption_check_handshakes(const struct networks *nets, const char 
 		      "network %s would cross public addresses, and cannot be encrypted: %s",
 		      network, why.msg);
 
+	/* service create shows this too, and has no such option. */
 	return err_advise(
 		e, r, ". ",
-		"Correct that, or add -o encrypted=false to send its traffic in clear text");
+		"Correct that, or send its traffic in clear text: run `heddle network create "
+		"--driver overlay -o encrypted=false %s`. A service then needs --network %s",
+		network, network);
 }
 
 int default_encryption_check_network(const struct cluster_network *n, struct err *e)

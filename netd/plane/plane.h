@@ -195,6 +195,8 @@ int plane_gc_stale_networks(struct plane *p, struct err *e);
 bool plane_has_orphaned_network(const struct plane *p);
 /* Whether an orphaned network is encrypted. */
 bool plane_has_encrypted_orphan(const struct plane *p);
+/* Remove the ARP guard and WireGuard's leak guard, unless a network or a tunnel is left.  Return: 0 or an errno. */
+int plane_remove_unused_guards(struct plane *p, struct err *e);
 
 /**
  * plane_update_desired_fdb() - update the desired state; the callback of struct desired_fdb_callback, @p as ctx

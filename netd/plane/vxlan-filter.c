@@ -399,6 +399,32 @@ int filter_ensure_arp_guard(struct nl *nl, struct err *e)
 	return ruleset_ensure(nl, &rs, e);
 }
 
+int plane_remove_unused_guards(struct plane *p, struct err *e)
+{
+	struct ruleset_chain chains[CHAINS] = { 0 };
+	const struct ruleset leak_guard = { &filter_table, FILTER_TABLE_COMMENT,
+					    (const struct nft_set *const[]){ nullptr }, chains,
+					    CHAINS };
+	struct nft_batch b;
+	int r;
+
+	if (p->counters.n_served_networks > 0 || plane_has_orphaned_network(p) ||
+	    p->tunnel_ports.netd_port)
+		return 0;
+	for (size_t i = 0; i < CHAINS; i++)
+		chains[i].chain = leak_guard_chains[i];
+	r = ruleset_remove_chains(p->nft, &leak_guard, e);
+	if (r < 0)
+		return r;
+	p->leak_guard_installed = false;
+	nft_begin_batch(&b, p->nft, 0);
+	nft_del_table(&b, &arp_guard_table);
+	r = nft_commit(&b, e);
+
+	/* A kernel may have no tables for bridges. */
+	return r == -ENOENT || r == -EOPNOTSUPP ? 0 : r;
+}
+
 /* ---- elements ------------------------------------------------------------------------------ */
 
 static struct nft_value make_port_vni_nft_key(const struct plane_net *net)

@@ -7,6 +7,7 @@
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; tests/lib sets variables
 load ../../lib/cluster
+load ../../lib/census
 load ../../lib/docker
 
 setup() {
@@ -66,6 +67,67 @@ join_b() {
 	on_underlay nft delete table bridge provider
 	heddle b network create --driver overlay shop
 	wait_for is_encrypted shop
+}
+
+# close_input HOST: a firewall that opens only the cluster's ports
+close_input() {
+	on_host "$1" nft 'table inet filter { chain input { type filter hook input priority 0; policy drop;
+		ct state established,related accept; meta l4proto { icmp, icmpv6 } accept;
+		meta nfproto ipv4 th dport { 4794, 4789, 51840, 51841 } accept; }; }'
+}
+
+@test "a firewall that drops VXLAN inside WireGuard refuses the network, and the test leaves nothing behind" {
+	local host
+	netd_start b
+	join_b
+	close_input a
+	close_input b
+	# These two files are not the test's: every create records the FORWARD policy, and the lock is never removed.
+	heddle a network create --driver overlay -o encrypted=false plain
+	network_everywhere plain b
+	for host in a b; do on_host "$host" install -D -m 600 /dev/null /run/cni/heddle.lock; done
+	census_take a b
+	[[ $(heddle a network create --dry-run --driver overlay shop 2>&1) == *'has not tested the encrypted path'* ]]
+	[[ $(heddle a network create --dry-run --driver overlay -o encrypted=false shop 2>&1) != *arning* ]]
+	fails_with 'accept UDP port 4789 on heddle-wg0 and heddle-wg1' heddle a network create --driver overlay shop
+	census_is_restored a b
+
+	for host in a b; do on_host "$host" nft 'add rule inet filter input iifname { "heddle-wg0", "heddle-wg1" } udp dport 4789 accept'; done
+	heddle a network create --driver overlay shop
+	network_everywhere shop b
+	container_attach a c1 --network shop
+	container_attach b c2 --network shop
+	will_reach a c1 "$(container_address b c2 4)"
+}
+
+# bats test_tags=slow
+@test "service create's advice leads to a plain overlay" {
+	local create network
+	netd_start b
+	join_b
+	close_input b
+	fails_with 'node b: probes do not cross' heddle a service create -p 8080:80 shop
+	local advice='run `heddle ([^`]*)`. A service then needs --network ([a-z_-]+)'
+	[[ $output =~ $advice ]] || fail "$output"
+	read -ra create <<<"${BASH_REMATCH[1]}"
+	network=${BASH_REMATCH[2]}
+	heddle a "${create[@]}"
+	heddle a service create --network "$network" -p 8080:80 shop
+}
+
+# bats test_tags=slow
+@test "an overlay is encrypted by default beside a node of the last release, whichever creates it" {
+	build_before ''
+	NETD=$BEFORE netd_start b
+	join_b
+	heddle a network create --driver overlay shop
+	is_encrypted shop
+	network_create b blog
+	wait_for is_encrypted blog
+	network_everywhere shop b
+	container_attach a c1 --network shop
+	container_attach b c2 --network shop
+	will_reach a c1 "$(container_address b c2 4)"
 }
 
 @test "Docker's driver passes encrypted=false on" {

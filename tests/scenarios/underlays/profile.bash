@@ -114,8 +114,7 @@ assert_trial_works_or_is_refused() {
 # add_missing_rule: an overlay with default settings may be refused before it, and works after it
 add_missing_rule() {
 	local host
-	known_fault 'an overlay that is encrypted by default is created although the firewall lets it carry nothing' \
-		'the overlay was created, and carries nothing' assert_trial_works_or_is_refused
+	assert_trial_works_or_is_refused
 	ARGUMENT=
 	on_both "policy_$POLICY"
 	if ! has_conflist a trial; then

@@ -231,7 +231,6 @@ on_lan_bridge() {
 		--subnet 192.168.77.0/24 --gateway "$1" --ip-range 192.168.77.128/26 lanbr
 	allow 'alice lanbr'
 	proxied one 8080 lanbr
-	[[ $(heddle a ps) == *8080* ]]
 }
 
 # bats test_tags=br_netfilter
@@ -245,6 +244,7 @@ on_lan_bridge() {
 		((filter == 0)) || answer+='??'
 		wait_for lan_sees "$answer" 198.51.100.7 8080 tcp 1
 	done
+	[[ $(heddle a ps) == *8080* ]]
 }
 
 # bats test_tags=slow

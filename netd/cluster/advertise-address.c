@@ -523,6 +523,16 @@ static void log_search_state(struct cluster *c, bool present)
 	}
 }
 
+/* Whether a move to the candidate keeps the cluster on its network, as far as this process knows. */
+static bool is_candidate_on_same_network(const struct cluster *c)
+{
+	const struct address_search *s = &c->advertise_addr_search;
+
+	return ip_is_set(&s->candidate_ip) && !leaves_private_address(c, &s->candidate_ip) &&
+	       (!s->advertised_ifindex ||
+		find_ifindex(c, &s->candidate_ip) == s->advertised_ifindex);
+}
+
 /* Choose the candidate, send the probes that are needed, and schedule the next round. */
 static void run_probe_round(struct cluster *c, const struct probe_targets *targets, ms_t now)
 {
@@ -531,6 +541,7 @@ static void run_probe_round(struct cluster *c, const struct probe_targets *targe
 
 	s->advertised_ifindex = find_ifindex(c, &c->advertised_addr.ip) ?: s->advertised_ifindex;
 	s->candidate_ip = find_candidate(c, targets);
+	s->may_advise_candidate = is_candidate_on_same_network(c);
 	/* A clone must not send from its own address: the restart runs clone detection first. */
 	if (c->is_address_awaited && ip_is_set(&s->candidate_ip)) {
 		c->start_retry_at = now;

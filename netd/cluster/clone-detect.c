@@ -6,7 +6,7 @@
  * address has changed since its disk was last in use checks with the others before it comes up:
  * they know whether the original host is alive.  If it is, it remains the member and the clone
  * stays down.  A host that has only moved is accepted as soon as its previous process is declared
- * dead.
+ * dead.  Until MOVE_GRACE_MS have passed the two cannot be told apart, so neither is called a copy.
  */
 #define LOG_AREA "cluster"
 
@@ -27,28 +27,44 @@
 
 /* ---- on the clone ---------------------------------------------------------- */
 
+static void record_check_result(struct clone_check *check, int errnum, ms_t now)
+{
+	check->state = errnum == EADDRINUSE ? CLONE_FOUND : CLONE_NONE;
+	if (check->state != CLONE_FOUND)
+		return;
+	check->first_found_at = check->first_found_at ?: now;
+	check->last_found_at = now;
+}
+
+static bool has_outlasted_grace(const struct clone_check *check)
+{
+	return check->last_found_at - check->first_found_at > MOVE_GRACE_MS;
+}
+
 static void on_clone_check_done(void *ctx, int r, const struct join_handshake_result *,
 				const struct err *e)
 {
 	struct cluster *c = ctx;
-	struct clone_check *check = &c->clone_check;
 	ms_t now = cluster_now_ms(c);
 
-	check->state = r < 0 && e->errnum == EADDRINUSE ? CLONE_FOUND : CLONE_NONE;
-	if (check->state == CLONE_FOUND) {
-		check->first_found_at = check->first_found_at ? check->first_found_at : now;
-		check->last_found_at = now;
-	}
+	record_check_result(&c->clone_check, r < 0 ? e->errnum : 0, now);
 	if (!c->gossip && c->start_retry_at != MS_NEVER)
 		c->start_retry_at = now;
 }
 
-static int set_cloned_host_error(const struct cluster *c, const struct ip_addr *old_ip,
-				 struct err *e)
+/* Say why this node stays down: it is a copy, or that is not known yet.  Return: -EAGAIN. */
+static int report_check_state(const struct cluster *c, const struct ip_addr *old_ip, struct err *e)
 {
+	const char *key = c->daemon->self.is_admitter
+				  ? ", which also deletes this host's copy of the cluster key"
+				  : "";
 	char original_text[IP_STRLEN], own_text[IP_STRLEN];
 	int r;
 
+	if (!has_outlasted_grace(&c->clone_check))
+		return err_msg(e, EAGAIN,
+			       "this host's address has changed: asking the other nodes "
+			       "whether an earlier host with this node's key still runs");
 	r = err_msg(e, EAGAIN,
 		    "another host runs with this node's key: the one at %s was there first, and "
 		    "this one, at %s, has a copy of its disk",
@@ -56,7 +72,7 @@ static int set_cloned_host_error(const struct cluster *c, const struct ip_addr *
 
 	return err_advise_interrupting(
 		e, r, LEAVES_CLUSTER, ". ",
-		"Join this host as a new node, after removing /var/lib/heddle/netd");
+		"Join this host as a new node, after removing /var/lib/heddle/netd%s", key);
 }
 
 int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
@@ -64,13 +80,10 @@ int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
 {
 	struct clone_check *check = &c->clone_check;
 	ms_t now = cluster_now_ms(c);
-	bool in_hold_down = check->last_found_at &&
-			    check->last_found_at - check->first_found_at > MOVE_GRACE_MS &&
-			    now - check->last_found_at < HOLD_DOWN_MS;
+	bool in_hold_down = has_outlasted_grace(check) && now - check->last_found_at < HOLD_DOWN_MS;
 
 	if (check->state == CLONE_CHECKING && now >= check->deadline)
-		check->state = join_refusal_errno(c->handshaker) == EADDRINUSE ? CLONE_FOUND
-									       : CLONE_NONE;
+		record_check_result(check, join_refusal_errno(c->handshaker), now);
 	if (check->state == CLONE_NONE && !in_hold_down) {
 		join_handshake_cancel(c->handshaker);
 		*check = (struct clone_check){ .started_at_new_address = true };
@@ -78,7 +91,10 @@ int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
 	}
 	if (check->state != CLONE_CHECKING && check->state != CLONE_UNKNOWN) {
 		check->state = CLONE_UNKNOWN; /* check again on the next retry */
-		return set_cloned_host_error(c, old_ip, e);
+		/* The engines wait for the verdict, so the retries do not back off before it. */
+		if (!has_outlasted_grace(check))
+			c->n_start_retries = 0;
+		return report_check_state(c, old_ip, e);
 	}
 	if (check->state == CLONE_UNKNOWN &&
 	    join_request_gossip_keys(c->handshaker, &c->daemon->self.keyring, members, n,
@@ -87,16 +103,12 @@ int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
 		check->deadline = now + CHECK_TIMEOUT_MS;
 	}
 
-	if (check->last_found_at)
-		return set_cloned_host_error(c, old_ip, e);
-	return err_msg(e, EAGAIN,
-		       "this host's address has changed: asking the other nodes "
-		       "whether an earlier host with this node's key still runs");
+	return report_check_state(c, old_ip, e);
 }
 
 const struct ip_addr *cluster_clone_original_address(const struct cluster *c)
 {
-	return c->clone_check.last_found_at ? &c->clone_check.old_address : NULL;
+	return has_outlasted_grace(&c->clone_check) ? &c->clone_check.old_address : NULL;
 }
 
 /* ---- on other members ------------------------------------------------------ */
@@ -131,18 +143,22 @@ void cluster_report_clone(struct cluster *c, const char *name, const struct node
 	snprintf(slot->name, sizeof(slot->name), "%s", name);
 }
 
-bool cluster_has_member_at_address(const struct cluster *c, const struct ip_addr *ip)
+const struct profile *cluster_find_member_at_address(const struct cluster *c,
+						     const struct ip_addr *ip,
+						     const struct node_id *except)
 {
 	const struct members *members = gossip_members(c->gossip);
 
 	for (uint32_t i = 0; i < members_slot_count(members); i++) {
 		const struct member *m = members_at(members, i);
 
-		if (m->profile && m->state <= MEMBER_SUSPECT && ip_equal(&m->profile->addr.ip, ip))
-			return true;
+		if (m->profile && m->state <= MEMBER_SUSPECT &&
+		    ip_equal(&m->profile->addr.ip, ip) &&
+		    !(except && node_id_equal(&m->profile->id, except)))
+			return m->profile;
 	}
 
-	return false;
+	return nullptr;
 }
 
 json_t *cluster_cloned_nodes_json(const struct cluster *c)
@@ -154,7 +170,7 @@ json_t *cluster_cloned_nodes_json(const struct cluster *c)
 		const struct clone_report *report = &c->clone_reports[i];
 
 		if (report->reported_at && cluster_now_ms(c) - report->reported_at <= REPORT_MS &&
-		    !cluster_has_member_at_address(c, &report->clone_ip))
+		    !cluster_find_member_at_address(c, &report->clone_ip, nullptr))
 			json_array_append_new(
 				list, json_pack("{s:s, s:s, s:s}", "name", report->name, "address",
 						ip_str(&report->original_ip, original_text), "copy",

@@ -330,7 +330,8 @@ void cluster_erase_membership(struct cluster *c)
 		(void)err_wrap_with_advice(
 			&e, r, "this node has left, but its store still has its membership",
 			store_is_damaged(c->daemon->store)
-				? "stop netd, and delete its damaged store"
+				? "stop netd, and delete its damaged store, and with it any copy "
+				  "of the cluster key"
 				: "free some disk space, and netd removes its records of "
 				  "the cluster");
 		if (!c->must_erase_membership)

@@ -17,6 +17,7 @@
 #include "netd/cluster/forgotten-member.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
+#include "netd/node/underlay.h"
 #include "overlay/base/bytes.h"
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
@@ -193,6 +194,13 @@ static void merge_keyring(struct cluster *c, const struct keyring *fetched)
 	sodium_memzero(&ring, sizeof(ring));
 }
 
+/* Whether members may still have this node at its previous address, and refuse it for that. */
+static bool is_moving(const struct cluster *c)
+{
+	return !ip_equal(&c->gossip_source_ip, &c->advertised_addr.ip) ||
+	       (c->has_changed_address && !cluster_is_isolated(c));
+}
+
 static void on_rekey_done(void *ctx, int r, const struct join_handshake_result *result,
 			  const struct err *e)
 {
@@ -213,7 +221,7 @@ static void on_rekey_done(void *ctx, int r, const struct join_handshake_result *
 		 * Restart with a higher generation, so that the other process detects the conflict
 		 * too.
 		 */
-		c->own_key_is_duplicated |= e->errnum == EADDRINUSE;
+		c->own_key_is_duplicated |= e->errnum == EADDRINUSE && !is_moving(c);
 		if (lacks_keys)
 			schedule_rekey(c, REKEY_RETRY_MS);
 		return;
@@ -231,10 +239,26 @@ static void on_rekey_done(void *ctx, int r, const struct join_handshake_result *
 		schedule_rekey(c, UPKEEP_MS); /* it is not locked out, so do not ask again soon */
 }
 
+/*
+ * Remove the addresses of this host, which may have got one that a member had.  This node would refuse
+ * itself there as a clone.  Return: how many remain.
+ */
+static size_t drop_own_addresses(const struct cluster *c, struct node_addr *list, size_t n)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < n; i++)
+		if (list[i].port != c->advertised_addr.port || !c->underlay ||
+		    underlay_find_ifindex(c->underlay, &list[i].ip) <= 0)
+			list[kept++] = list[i];
+
+	return kept;
+}
+
 static void request_missing_gossip_keys(struct cluster *c)
 {
-	struct node_addr list[ADMIT_ADDRS_MAX];
-	size_t n = list_rekey_addresses(c, list);
+	struct node_addr list[ADMIT_ADDRS_MAX] = { 0 };
+	size_t n = drop_own_addresses(c, list, list_rekey_addresses(c, list));
 	const struct ip_addr any = { .family = 0 };
 	struct err e = { 0 };
 

@@ -333,7 +333,7 @@ static void probe_node_before_forget(struct cluster *c, struct control_call *cal
 	check->call = call;
 	check->request = *request;
 	/* Its address may now belong to a new node: the same host, reinstalled. */
-	if (!request->host_is_gone && !cluster_has_member_at_address(c, &host->ip)) {
+	if (!request->host_is_gone && !cluster_find_member_at_address(c, &host->ip, nullptr)) {
 		snprintf(name, sizeof(name), "its host at %s", format_ip_and_port(host, text));
 		start_tcp_probe(check, host, name);
 	}

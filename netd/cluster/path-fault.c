@@ -26,6 +26,7 @@
 #include "lib/kernel/route.h"
 #include "netd/cluster/private.h"
 #include "netd/loop/log.h"
+#include "netd/loop/sockaddr.h"
 #include "netd/node/underlay.h"
 #include "overlay/members/member-profile.h"
 
@@ -136,7 +137,21 @@ static bool does_any_member_answer_by(const struct cluster *c, const char *ifnam
 static char *describe_lost_address(const struct cluster *c, const char *route_clause)
 {
 	const char *ifname = c->member_paths.node_address_ifname;
-	char own[IP_STRLEN];
+	const struct address_search *s = &c->advertise_addr_search;
+	const struct node_addr candidate = { .ip = s->candidate_ip,
+					     .port = c->advertised_addr.port };
+	char own[IP_STRLEN], seed[ADDRESS_STRLEN];
+
+	/* This is the same for all members.  After a boot, the lost address's interface is unknown. */
+	if (s->may_advise_candidate)
+		return xasprintf(
+			"this host no longer has this node's address %s, and no member answers at "
+			"its new one: "
+			"%s the hosts have new addresses for good, add the line \"seeds = %s\" to "
+			"netd.conf on the other hosts, and reload netd there",
+			ip_str(&c->advertised_addr.ip, own),
+			*ifname ? "if" : "bring up the VPN or link that had the old one; or, if",
+			format_ip_and_port(&candidate, seed));
 
 	return xasprintf("%s, and this host no longer has this node's address %s%s%s: restore that "
 			 "address",
@@ -250,6 +265,9 @@ static char *describe_fault(const struct cluster *c, struct nl *nl, const struct
 	if (s->adopt_candidate_at && cluster_now_ms(c) - s->candidate_answered_at < SILENT_RETRY_MS)
 		return NULL;
 	if (p->n_unanswered >= SILENT_AFTER) {
+		/* The path leads to another member now, and says nothing about this one. */
+		if (cluster_find_member_at_address(c, &p->remote, &p->id))
+			return nullptr;
 		char *cause = describe_silence(c, nl, p, peer);
 
 		return p->held_back_since ? describe_held_back_path(c, nl, p, peer, cause) : cause;
@@ -267,6 +285,15 @@ static char *describe_fault(const struct cluster *c, struct nl *nl, const struct
 	return NULL;
 }
 
+static bool has_any_path_fault(const struct cluster *c, const char *fault)
+{
+	for (size_t i = 0; i < c->member_paths.count; i++)
+		if (strcmp(c->member_paths.list[i].fault ?: "", fault) == 0)
+			return true;
+
+	return false;
+}
+
 /* Find the fault again, and log a change. */
 static void update_fault(const struct cluster *c, struct nl *nl, struct member_path *p,
 			 const struct profile *peer)
@@ -278,10 +305,11 @@ static void update_fault(const struct cluster *c, struct nl *nl, struct member_p
 	else if (!p->held_back_since)
 		p->held_back_since = cluster_now_ms(c);
 	fault = describe_fault(c, nl, p, peer);
-	if (fault && (!p->fault || strcmp(fault, p->fault) != 0)) {
-		log_warning("%s", fault);
+	if (fault) {
+		if (!has_any_path_fault(c, fault))
+			log_warning("%s", fault);
 		p->awaits_recovery = true;
-	} else if (!fault && p->awaits_recovery && !p->needs_check) {
+	} else if (p->awaits_recovery && !p->needs_check) {
 		log_info("node %s answers again, by %s", peer->name, p->out_ifname);
 		p->awaits_recovery = false;
 	}

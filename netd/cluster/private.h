@@ -175,6 +175,7 @@ struct address_search {
 	bool is_advertised_ip_answered; /* a member has answered at the advertised address */
 	int advertised_ifindex;		/* the interface that last had that address; 0: unknown */
 	struct ip_addr candidate_ip;	/* the address on trial; unset: none */
+	bool may_advise_candidate;	/* as a seed; not if the cluster's VPN is merely down */
 	uint32_t peer_cursor;		/* selects the peer whose route gives the candidate */
 	ms_t candidate_answered_at;
 	ms_t adopt_candidate_at; /* from when the candidate's answers outweigh a silent address */
@@ -393,13 +394,15 @@ void cluster_schedule_start_retry(struct cluster *c, const struct err *why);
  */
 int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
 			 const struct node_addr *members, size_t n, struct err *e);
-/* Return the address of the host that this one is a clone of; NULL if it is no clone. */
+/* Return the address of the host that this one is a clone of; NULL if it is no clone, or may have moved. */
 const struct ip_addr *cluster_clone_original_address(const struct cluster *c);
 /* Record that the host at @clone used the key of node @name, which is alive at @original. */
 void cluster_report_clone(struct cluster *c, const char *name, const struct node_addr *original,
 			  const struct node_addr *clone);
-/* Whether a live member has the address, for example because that host rejoined or moved. */
-bool cluster_has_member_at_address(const struct cluster *c, const struct ip_addr *ip);
+/* Return a live member with the address, which may have rejoined or moved there; or NULL.  @except: may be NULL */
+const struct profile *cluster_find_member_at_address(const struct cluster *c,
+						     const struct ip_addr *ip,
+						     const struct node_id *except);
 /* [{"name": "b", "address": …, "copy": …}]: the clones seen in the last ten minutes. */
 json_t *cluster_cloned_nodes_json(const struct cluster *c);
 

@@ -146,7 +146,7 @@ static bool has_returned_or_was_replaced(const struct cluster *c, const struct f
 	const uint32_t slot = members_find(members, &node->id);
 
 	return (slot != MEMBER_NONE && members_at(members, slot)->state <= MEMBER_SUSPECT) ||
-	       cluster_has_member_at_address(c, &node->addr.ip);
+	       cluster_find_member_at_address(c, &node->addr.ip, nullptr);
 }
 
 static void probe_forgotten_nodes(struct ev_loop *loop, struct ev_timer *timer, int)

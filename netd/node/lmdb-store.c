@@ -33,7 +33,9 @@
 
 #define LOG_AREA "store"
 
-#define DAMAGE_ADVICE "restore a backup of it, or delete it to begin as a new node"
+#define DAMAGE_ADVICE                                                                              \
+	"restore a backup of it, or delete it, and with it any copy of the cluster key, to begin " \
+	"as a new node"
 
 #define FORMAT	  1		/* of the file's contents */
 #define FILE_MODE 0600		/* the node's secret key is in it */

@@ -179,7 +179,8 @@ static int parse_stored_node_state(const void *bytes, size_t len, struct node_st
 	if (r < 0) {
 		r = err_msg(e, EIO, "the store's record of this node is damaged");
 		return err_advise(e, r, ": ",
-				  "restore a backup of data-dir, or remove it and join again");
+				  "restore a backup of data-dir, or remove it, and with it any "
+				  "copy of the cluster key, and join again");
 	}
 
 	return 0;

@@ -130,6 +130,23 @@ close_input() {
 	will_reach a c1 "$(container_address b c2 4)"
 }
 
+# The task sees the node's public address if a program there asks at that address, and a late answer goes to it.
+@test "a task sends nothing in clear text from its published port to another node's public address" {
+	sends() { in_container a phone socat -u - "UDP4:198.51.100.2:9,sourceport=$1" <<<"from-$1"; }
+	netd_start b
+	join_b
+	heddle a network create --driver overlay vault
+	heddle a service create --network vault -p 5060:5060/udp sip
+	container_attach a phone --network vault --alias sip
+	wait_for eval 'on_host a nft list set inet heddle_services served4 | grep -q 5060'
+	host_background b socat -u UDP4-RECV:9 "CREATE:$BATS_TEST_TMPDIR/received"
+	wait_for_server udp 9 on_host b
+	sends 5060
+	sends 5061
+	wait_for grep -q from-5061 "$BATS_TEST_TMPDIR/received"
+	not grep -q from-5060 "$BATS_TEST_TMPDIR/received"
+}
+
 @test "Docker's driver passes encrypted=false on" {
 	# docker_creates NAME OPTIONS
 	docker_creates() {

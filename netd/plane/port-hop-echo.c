@@ -43,7 +43,8 @@ int hop_echo_open_socket(struct err *e)
 	return fd;
 }
 
-static void send_solicitation(int fd, const struct node_id *self, const struct node_id *to)
+static void send_solicitation(int fd, const struct node_id *self, const struct node_id *to,
+			      bool is_encrypted)
 {
 	struct solicitation s = {
 		.ip = { .ip6_flow = htonl(6 << 28),
@@ -62,17 +63,20 @@ static void send_solicitation(int fd, const struct node_id *self, const struct n
 	memcpy(&s.ip.ip6_dst, ip_link_local_from_mac(frame).bytes, sizeof(s.ip.ip6_dst));
 	memcpy(&s.ip.ip6_src, ip_link_local_from_mac(frame + 6).bytes, sizeof(s.ip.ip6_src));
 	s.ns.nd_ns_target = s.ip.ip6_dst;
-	derive_encrypted_mesh_mac(to, frame);
-	derive_encrypted_mesh_mac(self, frame + 6);
+	if (is_encrypted) {
+		derive_encrypted_mesh_mac(to, frame);
+		derive_encrypted_mesh_mac(self, frame + 6);
+	}
 	memcpy(s.reply_to, frame + 6, sizeof(s.reply_to));
 	s.ns.nd_ns_cksum = ip_checksum((uint8_t *)&s + sizeof(s) - summed, summed,
 				       sizeof(s) - sizeof(s.ip) + IPPROTO_ICMPV6);
 	memcpy(frame + ETH_HLEN, &s, sizeof(s));
-	plane_vxlan_name(&encrypted_mesh_id, vxlan);
+	plane_vxlan_name(is_encrypted ? &encrypted_mesh_id : &mesh_id, vxlan);
 	(void)packet_socket_send(fd, (int)if_nametoindex(vxlan), frame, sizeof(frame));
 }
 
-void hop_echo_send_request(int fd, const struct node_id *self, const struct node_id *to)
+void hop_echo_send_request(int fd, const struct node_id *self, const struct node_id *to,
+			   bool is_encrypted)
 {
 	struct sockaddr_ll addr = { .sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_IPV6) };
 	char bridge[IFNAMSIZ];
@@ -81,23 +85,18 @@ void hop_echo_send_request(int fd, const struct node_id *self, const struct node
 	addr.sll_ifindex = (int)if_nametoindex(bridge);
 	if (!addr.sll_ifindex || bind(fd, (struct sockaddr *)&addr, sizeof(addr)) < 0)
 		return;
-	send_solicitation(fd, self, to);
+	send_solicitation(fd, self, to, is_encrypted);
 }
 
-bool hop_echo_receive(int fd, uint8_t ret_mac[6])
+bool hop_echo_receive(int fd, uint8_t ret_mac[6], bool *ret_is_encrypted)
 {
 	struct ether_header header;
 
-	while (recv(fd, &header, sizeof(header), 0) == (ssize_t)sizeof(header)) {
-		/*
-		 * An advertisement by plain VXLAN proves nothing.  The MACs of a node's two devices
-		 * differ in the first byte.
-		 */
-		if (header.ether_dhost[0] == header.ether_shost[0])
-			continue;
-		memcpy(ret_mac, header.ether_shost, ETH_ALEN);
-		return true;
-	}
+	if (recv(fd, &header, sizeof(header), 0) != (ssize_t)sizeof(header))
+		return false;
+	memcpy(ret_mac, header.ether_shost, ETH_ALEN);
+	/* The MACs of a node's two devices differ in the first byte. */
+	*ret_is_encrypted = header.ether_dhost[0] != header.ether_shost[0];
 
-	return false;
+	return true;
 }

@@ -133,6 +133,25 @@ forward_to_both() {
 }
 
 # bats test_tags=slow
+@test "a host that only forwards a port finds no false fault although its bridge firewall drops the probes" {
+	# drops_probes COUNT: b and c each send one every five seconds, and a hop is dead after 17.5
+	drops_probes() { (($(on_host a nft -j list counter bridge wall probes | jq '.nftables[1].counter.packets') >= $1)); }
+	cluster_start a b c
+	on_host a nft 'add table bridge wall; add chain bridge wall in { type filter hook input priority 0; policy drop; }
+		add counter bridge wall probes; add rule bridge wall in ether type { ip, ip6, arp } accept
+		add rule bridge wall in ether type 0x88b5 counter name probes'
+	forward_to_both
+	wait_for 60 drops_probes 12
+	prints '' ways a
+	prints '' avoided shop
+	[[ $(heddle b doctor) != *VXLAN* ]]
+
+	shut c "ip saddr $(host_ip a)"
+	wait_for 60 prints c avoided shop
+	wait_for answered_by b 127.0.0.1/8080
+}
+
+# bats test_tags=slow
 @test "a host that only forwards a port keeps using a node of the previous release, which sends it no probes" {
 	need_release '' netd
 	cluster_start a b c

@@ -105,8 +105,9 @@ int default_encryption_check_path(const struct networks *nets, const char *netwo
 	/* service create shows this too, and has no such option. */
 	return err_advise(
 		e, r, ". ",
-		"Correct that, or send its traffic in clear text: run `heddle network create "
-		"--driver overlay -o encrypted=false %s`. A service then needs --network %s",
+		"Correct that, or add -o encrypted=false to send its traffic in clear text. For a "
+		"service, run `heddle network create --driver overlay -o encrypted=false %s` and "
+		"add --network %s",
 		network, network);
 }
 

@@ -59,7 +59,7 @@ join_b() {
 	join_b
 	on_underlay nft 'table bridge provider { chain forward { type filter hook forward priority 0; udp dport 51840 drop; }; }'
 	fails_with 'node b: WireGuard has no session' heddle a network create --driver overlay shop
-	[[ $output == *'open UDP ports 51840 and 51841'*'-o encrypted=false'* ]]
+	[[ $output == *'open UDP ports 51840 and 51841'*'add -o encrypted=false'* ]]
 	has_no_conflist a shop
 	wait_for has_no_wireguard b
 	heddle a network create --driver overlay -o encrypted=false plain
@@ -107,7 +107,7 @@ close_input() {
 	join_b
 	close_input b
 	fails_with 'node b: probes do not cross' heddle a service create -p 8080:80 shop
-	local advice='run `heddle ([^`]*)`. A service then needs --network ([a-z_-]+)'
+	local advice='run `heddle ([^`]*)` and add --network ([a-z_-]+)'
 	[[ $output =~ $advice ]] || fail "$output"
 	read -ra create <<<"${BASH_REMATCH[1]}"
 	network=${BASH_REMATCH[2]}

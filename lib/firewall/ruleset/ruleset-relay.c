@@ -53,6 +53,8 @@ static const struct nft_rule relay_bridged[] = {
 static const struct nft_rule relay_select[] = {
 	{ "left to a program", "ip daddr . meta l4proto . th dport @hostown4 return" },
 	{ "left to a program", "ip6 daddr . meta l4proto . th dport @hostown6 return" },
+	{ "DNS queries of containers", "ip daddr " RULESET_NAMES4 " return" },
+	{ "DNS queries of containers", "ip6 daddr " RULESET_HELPERS6 " return" },
 	{ "translated", "ct status dnat goto relay_redirect" },
 	{ "IPv4 that is left to the input rules",
 	  "ip daddr != 127.0.0.0/8 meta l4proto . th dport @forced4 iifname != lo "
@@ -61,7 +63,6 @@ static const struct nft_rule relay_select[] = {
 	  "ip daddr . meta l4proto . th dport @hostforced4 iifname != lo "
 	  "iifname != @internal fib daddr type local jump relayed_outside" },
 	{ "IPv4 that DNAT can handle", "ip daddr != 127.0.0.0/8 meta pkttype != broadcast return" },
-	{ "DNS queries of containers", "ip6 daddr " RULESET_HELPERS6 " return" },
 	{ "127.0.0.1, which the kernel does not route",
 	  "iifname lo ip daddr 127.0.0.0/8 meta l4proto @detour meta l4proto . th dport @relay4 "
 	  "jump relayed" },
@@ -104,8 +105,6 @@ static const struct nft_rule relay_redirect[] = {
 	{ "no port obeys the input rules", "meta l4proto != @redirects return" },
 	{ "from this host", "iifname lo return" },
 	{ "nothing leaves an internal network", "iifname @internal return" },
-	{ "DNS queries of containers", "ip daddr 169.254.53.53 return" },
-	{ "DNS queries of containers", "ip6 daddr " RULESET_HELPERS6 " return" },
 	{ "port of one address", "ip daddr . meta l4proto . th dport @hostforced4" REDIRECTED },
 	{ "port of any address",
 	  "ip daddr != 127.0.0.0/8 meta l4proto . th dport @forced4" REDIRECTED },

@@ -137,13 +137,15 @@ why() { capture on_host a env "PATH=$PODMAN5_PATH:$PATH" "CNI_PATH=$PLUGINS" "$H
 @test "a redirected client is relayed, but only while the network has no ingress list" {
 	local proto
 	podman5 a network create --driver heddle --ipv6 web
-	server app web -p 8080:80 -p 8080:80/udp -p 8082:90 -p 8082:90/udp
+	server app web -p 8080:80 -p 8080:80/udp -p 8082:90 -p 8082:90/udp -p 53:80/udp
 	on_host a nft 'add chain inet own redirects { type nat hook prerouting priority dstnat; }
 		add rule inet own redirects meta l4proto { tcp, udp } th dport 80 redirect to 8080
 		add rule inet own redirects meta l4proto { tcp, udp } th dport 90 redirect to 8082'
 	not connects b "$A" 80
 	allow 8080-8082
 	wait_for connects b "$A" 80
+	# A relayed port 53 must not take the queries for heddle's DNS server.
+	podman5 a exec app busybox nslookup -type=a app 169.254.53.53
 	[[ $(connect b "$A" 80) == "$B to "* && $(connect b "$A" 80 udp) == "$B" ]]
 	[[ $(connect b "$A6" 80) == "$(host_ip6 b) to "* && $(connect b "$A6" 80 udp) == "$(host_ip6 b)" ]]
 	echo_in "${PLACE_PIDS[app]}" 90

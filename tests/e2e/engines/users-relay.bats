@@ -195,6 +195,26 @@ redirect_port_80() {
 	lan_sees '192.168.77.9 to 10.90.0.*' 192.168.77.9 80
 }
 
+@test "a user's port 53 takes no container's DNS queries, also under an ingress list" {
+	# asks_by_tcp ADDRESS: heddle's server answers a query with the query's ID
+	asks_by_tcp() {
+		in_container a asker python3 -IS -c 'import socket, sys
+s = socket.create_connection((sys.argv[1], 53), 20)
+s.sendall(b"\0\x17id\1\0\0\1\0\0\0\0\0\0\5asker\0\0\1\0\1")
+assert s.recv(100)[2:4] == b"id"' "$1"
+	}
+	finds_itself() { in_container a asker busybox nslookup -type=a asker 169.254.53.53 && asks_by_tcp 169.254.53.53; }
+	on_host a sysctl -qw net.ipv4.ip_unprivileged_port_start=53
+	root_has asker
+	proxied one 53 dual
+	wait_for lan_sees '192.168.77.9 to 10.94.0.*' 192.168.77.9 53
+	on_host a sysctl -qw net.ipv4.ip_unprivileged_port_start=1024
+	finds_itself
+	heddle a network update --allow-ingress 192.168.77.8/32 dual
+	wait_for lan_sees refused 192.168.77.9 53 udp
+	finds_itself
+}
+
 @test "a client's short connections outnumber the host's local ports, and leave the lower and the reserved ones alone" {
 	local range source
 	# Prints the sources that the container saw.  The client closes first.

@@ -20,6 +20,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/confine.h"
 #include "lib/base/err.h"
+#include "lib/base/memory.h"
 #include "lib/firewall/coexist/firewall-coexist.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/table-names.h"
@@ -30,6 +31,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "libexec/ports/client-address.h"
 #include "libexec/ports/ports.h"
 
 #define LOCAL4 "169.254.53.56"
@@ -195,18 +197,22 @@ void client_address_remove_rules(struct rules *rules, struct nl *route_nl)
 	}
 }
 
-static int stop_at_subnet_of_client(const struct addr *addr, void *client)
+static int append_hidden_subnet(const struct addr *addr, void *data)
 {
-	return ip_net_contains(&addr->net, client) ? -EEXIST : 0;
+	struct hidden_clients *hidden = data;
+
+	hidden->subnets = array_grow(hidden->subnets, hidden->count, &hidden->capacity,
+				     sizeof(*hidden->subnets));
+	hidden->subnets[hidden->count++] = addr->net;
+
+	return 0;
 }
 
 /* Docker's raw rules drop what comes for one of its containers by another interface, as the replies would. */
-static bool is_on_docker_bridge(const struct rules *rules, struct nl *route_nl,
-				const struct ip_addr *client)
+static bool is_docker_bridge(struct nl *nft, struct nl *route_nl, int family, int index)
 {
-	const struct nft_set *set = client->family == AF_INET ? &ruleset_docker_bridges4
-							      : &ruleset_docker_bridges6;
-	const int index = route_find_connected_link(route_nl, client, nullptr);
+	const struct nft_set *set = family == AF_INET ? &ruleset_docker_bridges4
+						      : &ruleset_docker_bridges6;
 	struct nft_value name;
 	struct link link;
 
@@ -216,22 +222,32 @@ static bool is_on_docker_bridge(const struct rules *rules, struct nl *route_nl,
 	name = nft_build_key(set, link.name);
 
 	return engine_bridge_has_name(BRIDGE_OF_DOCKER, link.name) ||
-	       nft_get_elem(rules->nft, set, &name, &(struct nft_elem){ 0 }, nullptr) > 0;
+	       nft_get_elem(nft, set, &name, &(struct nft_elem){ 0 }, nullptr) > 0;
 }
 
-bool client_address_can_be_shown(const struct rules *rules, struct nl *route_nl,
-				 const struct ip_addr *client, const struct relay_target *target)
+struct hidden_clients client_address_find_hidden(struct nl *nft, struct nl *route_nl, int family,
+						 int client_link, const struct relay_target *target)
 {
-	struct ip_addr copy = *client;
+	struct hidden_clients hidden = {};
 	struct link veth;
 
-	return target->obeys_input_rules && client->family == target->ip.family &&
-	       rules->shows_clients[client->family == AF_INET6] && !ip_is_unspecified(client) &&
-	       !ip_is_link_local(client) && !ip_is_loopback(client) &&
-	       !is_on_docker_bridge(rules, route_nl, client) &&
-	       link_find(route_nl, target->host_ifname, &veth, nullptr) > 0 &&
-	       addr_each_in_netns(route_nl, veth.peer_netns_id, stop_at_subnet_of_client, &copy,
-				  nullptr) == 0;
+	hidden.are_all = !target->obeys_input_rules || family != target->ip.family ||
+			 is_docker_bridge(nft, route_nl, family, client_link) ||
+			 link_find(route_nl, target->host_ifname, &veth, nullptr) <= 0 ||
+			 addr_each_in_netns(route_nl, veth.peer_netns_id, append_hidden_subnet,
+					    &hidden, nullptr) != 0;
+
+	return hidden;
+}
+
+bool client_address_is_hidden(const struct hidden_clients *hidden, const struct ip_addr *client)
+{
+	for (size_t i = 0; i < hidden->count; i++)
+		if (ip_net_contains(&hidden->subnets[i], client))
+			return true;
+
+	return hidden->are_all || ip_is_unspecified(client) || ip_is_link_local(client) ||
+	       ip_is_loopback(client);
 }
 
 int client_address_bind(int fd, const union address *client, uint16_t port)

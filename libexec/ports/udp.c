@@ -25,7 +25,7 @@ struct udp_flow {
 	struct udp_waiter waiter;
 	int fd; /* -1: it waits */
 	ev_io readable;
-	struct in_addr source;	 /* of IPv4 replies; never a broadcast address */
+	struct in_addr source;	 /* of IPv4 replies */
 	unsigned int generation; /* of the ruleset in which @flow.id.container_addr was found */
 	void *first_datagram;	 /* sent over IPv6 and not answered yet; owned, or NULL */
 	size_t first_len;
@@ -126,7 +126,7 @@ static bool revalidate_udp_flow(struct udp_flow *f)
  * Reply from the address and port that the client sent to, through a raw socket.  Nothing is bound
  * there, so the port stays free for Podman and Docker, which bind the ports that they publish.
  */
-static void send_udp_reply_to_client(const struct udp_flow *f, size_t len)
+static int send_from_reply_source(const struct udp_flow *f, size_t len)
 {
 	struct worker *w = f->flow.worker;
 	const struct flow_id *id = &f->flow.id;
@@ -149,7 +149,41 @@ static void send_udp_reply_to_client(const struct udp_flow *f, size_t len)
 	memcpy(CMSG_DATA(c), v4 ? (const void *)&source4 : &source6,
 	       v4 ? sizeof(source4) : sizeof(source6));
 	msg.msg_controllen = v4 ? CMSG_SPACE(sizeof(source4)) : CMSG_SPACE(sizeof(source6));
-	(void)sendmsg(w->sockets.raw_reply_fds[!v4], &msg, MSG_NOSIGNAL);
+
+	return sendmsg(w->sockets.raw_reply_fds[!v4], &msg, MSG_NOSIGNAL) < 0 ? -errno : 0;
+}
+
+/*
+ * The source address for IPv4 replies: the original destination, or for a broadcast the source of
+ * the route to the client.  Without SO_BROADCAST, connect() refuses a broadcast address.
+ */
+static struct in_addr find_reply_source_address(const struct flow_id *id)
+{
+	const struct ip_addr original_dst = ip_from_sockaddr(&id->original_dst, NULL);
+	union address local = { .ip4 = { 0 } };
+	AUTO_FD int fd = -1;
+
+	if (original_dst.family != AF_INET || ip_is_loopback(&original_dst))
+		return id->original_dst.ip4.sin_addr;
+	fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (connect(fd, &id->original_dst.any, address_size(&id->original_dst)) == 0)
+		return id->original_dst.ip4.sin_addr;
+	if (connect(fd, &id->client.any, address_size(&id->client)) == 0)
+		(void)getsockname(fd, &local.any, &(socklen_t){ sizeof(local) });
+
+	return local.ip4.sin_addr;
+}
+
+/* The kernel refuses a broadcast address as the source, so only such a flow pays for finding another. */
+static void send_udp_reply_to_client(struct udp_flow *f, size_t len)
+{
+	const int r = send_from_reply_source(f, len);
+
+	if ((r != -ENETUNREACH && r != -EINVAL) || f->flow.id.client.any.sa_family != AF_INET ||
+	    f->source.s_addr != f->flow.id.original_dst.ip4.sin_addr.s_addr)
+		return;
+	f->source = find_reply_source_address(&f->flow.id);
+	(void)send_from_reply_source(f, len);
 }
 
 /* The container has refused a datagram over IPv6: its server may listen on 0.0.0.0 only. */
@@ -192,33 +226,12 @@ static void on_container_udp_reply(struct ev_loop *, ev_io *io, int)
 	send_udp_reply_to_client(f, (size_t)n);
 }
 
-/*
- * The source address for IPv4 replies: the original destination, or for a broadcast the source of
- * the route to the client.  Without SO_BROADCAST, connect() refuses a broadcast address.
- */
-static struct in_addr find_reply_source_address(const struct flow_id *id)
-{
-	const struct ip_addr original_dst = ip_from_sockaddr(&id->original_dst, NULL);
-	union address local = { .ip4 = { 0 } };
-	AUTO_FD int fd = -1;
-
-	if (original_dst.family != AF_INET || ip_is_loopback(&original_dst))
-		return id->original_dst.ip4.sin_addr;
-	fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (connect(fd, &id->original_dst.any, address_size(&id->original_dst)) == 0)
-		return id->original_dst.ip4.sin_addr;
-	if (connect(fd, &id->client.any, address_size(&id->client)) == 0)
-		(void)getsockname(fd, &local.any, &(socklen_t){ sizeof(local) });
-
-	return local.ip4.sin_addr;
-}
-
 static void start_udp_flow(struct udp_flow *f, int fd)
 {
 	struct worker *w = f->flow.worker;
 
 	f->fd = fd;
-	f->source = find_reply_source_address(&f->flow.id);
+	f->source = f->flow.id.original_dst.ip4.sin_addr;
 	ev_io_init(&f->readable, on_container_udp_reply, fd, EV_READ);
 	f->readable.data = f;
 	ev_io_start(w->loop, &f->readable);

@@ -205,7 +205,28 @@ The host's firewall must accept the published port in INPUT, as it would for a l
   one IPv6 address
 
 A new rule or policy that
-forbids a relayed connection also closes it.
+forbids a relayed connection also closes it. A change of nftables, such as a closed port, a new list or a flush, applies to the next client.
+A change of interfaces or of the container's addresses alone can take a second.
+
+## Differences from DNAT
+
+For an outside client at a user's port, in both families:
+
+[[ *Case*
+:< *Root's port, by DNAT*
+:< *The relay*
+|  the source port that the container sees
+:  the client's
+:  one that the host chooses
+|  a UDP answer from a second port, as with TFTP and STUN
+:  arrives
+:  is lost
+|  another tool's redirect to the port
+:  does not reach the container
+:  reaches it
+|  a ban during a connection
+:  must be a forward rule
+:  must be an input rule
 
 ## Limits
 

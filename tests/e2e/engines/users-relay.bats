@@ -4,6 +4,7 @@
 # users-relay - users' ports obey the host's firewall, and their containers see the clients' addresses
 #
 # covers: libexec/ports/* libexec/users/port-forward.* lib/firewall/ports/{rootless-rules,port-relay-policy}.* host/users/port-proxy.*
+# covers: tests/lib/py/port_parity.py
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # text for other shells; what bats sets
 
 bats_require_minimum_version 1.5.0
@@ -66,6 +67,22 @@ echo_flows() {
 	helper_start
 	as alice heddle ps >/dev/null
 	for proto in tcp udp; do flow_goes_on "192.168.77.9.$proto"; done
+}
+
+@test "the same clients at root's DNAT and at the relay differ only as the manual says" {
+	local pid namespace server
+	publish
+	bare pid alice
+	as alice heddle attach --network dual --name same -p 8090:90 -p 8090:90/udp "$pid"
+	on_host a ip netns add same
+	heddle a attach --network dual -p 8070:90 -p 8070:90/udp same
+	for namespace in "/proc/$pid/ns/net" /run/netns/same; do
+		read -r server < <(on_host a nsenter --net="$namespace" "$PY_DIR/port_parity.py" serve 90 3>&- 4>&-)
+		PIDS+=" $server"
+	done
+	wait_for eval '[[ $(on_host a nft list set inet heddle_proxies relay6 2>&1) == *"udp . 8090"* ]]'
+	on_host a sh -c 'exec nsenter --net=/run/netns/lan "$@" 9</proc/self/ns/net' - \
+		"$PY_DIR/port_parity.py" compare 8070 8090 192.168.77.9,192.168.77.1 fd00:77::9,fd00:77::1
 }
 
 @test "ufw closes a user's port, ufw allow opens it, and deny outgoing leaves it open" {

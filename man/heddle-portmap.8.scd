@@ -187,7 +187,7 @@ When the relay serves a client on the host itself, the container sees the host's
 
 ## Clients outside the host
 
-At a mapping with *inputRules* and at a user's port, the container sees the client's own address, but not its port. All other relayed clients appear to
+At a mapping with *inputRules* and at a user's port, the container sees the client's own address, and with UDP also its port. All other relayed clients appear to
 come from *192.0.0.8*, the IPv4 dummy address of RFC 7600, or from 100:0:0:1::8. So do link-local clients, clients on one of the
 container's own subnets or on a bridge of Docker's, IPv6 clients that are relayed to IPv4, and all clients if heddle-ports runs in a user namespace. The container replies through its default route on the network
 that publishes the port.
@@ -215,18 +215,22 @@ For an outside client at a user's port, in both families:
 [[ *Case*
 :< *Root's port, by DNAT*
 :< *The relay*
-|  the source port that the container sees
+|  the TCP source port that the container sees
 :  the client's
 :  one that the host chooses
-|  a UDP answer from a second port, as with TFTP and STUN
-:  arrives
-:  is lost
 |  another tool's redirect to the port
 :  does not reach the container
 :  reaches it
 |  a ban during a connection
 :  must be a forward rule
 :  must be an input rule
+
+The relay does not bind a UDP client's port: a conntrack entry translates to it. The container sees another port if the same client port already
+has a flow to the same container port, as through a second address of the host. So it does if your rules put the flow into a conntrack zone,
+or if the kernel lacks _nf_conntrack_netlink_.
+
+What the container sends from a second port, as with TFTP, or after conntrack has forgotten the flow, is an outgoing connection of its own.
+Forward rules and the egress allow-list decide about it and its replies, and input rules do not.
 
 ## Limits
 

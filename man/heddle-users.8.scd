@@ -65,7 +65,6 @@ whether to one of root's containers or by any other NAT rule. The proxy still se
 network, clients that arrive just as the container starts, and all clients while the service is stopped.
 Connections through heddle-ports can end ten seconds after that stop.
 
-The container sees another source port than its client's, which breaks UDP services that report it, such as STUN. Run those as root's containers.
 A container that routes through a VPN of its own replies through it, so route the clients' subnets through its gateway.
 
 Under an ingress allow-list, these clients are refused by TCP and UDP, *even if they are listed*:

@@ -38,10 +38,12 @@
 #define LOCAL6 "fd53:6865:6464:6c65::56"
 
 #define AS_CLIENT "meta priority 0x68640040 "
+#define WITH_PORT "meta priority 0x68640050 "
 #define AS_DUMMY  "meta priority 0x68640010 "
 #define MARK	  "meta mark set meta mark | $mark"
 static_assert(RULESET_RELAY_AS_CLIENT == 0x68640040 && RULESET_RELAY_FROM_OUTSIDE == 0x68640010 &&
-	      RULESET_RELAY_CT_MARK == 0x21000000 && CONFINE_NOBODY == 65534);
+	      RULESET_RELAY_CLIENT_PORT == 0x68640050 && RULESET_RELAY_CT_MARK == 0x21000000 &&
+	      CONFINE_NOBODY == 65534);
 
 static const struct nft_table table = { NFPROTO_INET, RELAY_TABLE };
 static const struct nft_set links =
@@ -77,6 +79,9 @@ static const struct nft_rule input[] = {
 static const struct nft_rule output[] = {
 	{ "to a forgotten client",
 	  "ct state new meta skuid 65534 tcp flags ! syn socket transparent 1 drop" },
+	/* The worker gets EPERM, and opens the flow again (client-port.c). */
+	{ "it would lose the client's port", WITH_PORT "ct status ! confirmed drop" },
+	{ "from the relay", WITH_PORT MARK },
 	{ "from the relay", AS_CLIENT MARK },
 	{ "from the relay", AS_DUMMY "oifname @ways " MARK },
 	{ 0 },
@@ -176,6 +181,7 @@ void client_address_ensure_rules(struct rules *rules, struct nl *route_nl)
 				   " in place of their clients",
 		       e.msg);
 	rules->client_rules_error = r;
+	rules->lacks_ctnetlink = false;
 }
 
 void client_address_remove_rules(struct rules *rules, struct nl *route_nl)

@@ -246,12 +246,20 @@ void udp_relay_adopt_flow(const struct flow *flow, int container_fd)
 	start_udp_flow(f, container_fd);
 }
 
-/* This can replace @f by another flow. */
-static void send_to_container(struct udp_flow *f, const void *data, size_t len)
+/* This can replace @f by another flow.  Return: false if @f has lost its conntrack entry, and was closed. */
+static bool send_to_container(struct udp_flow *f, const void *data, size_t len)
 {
 	flow_lru_touch(&f->flow.worker->udp_flows, &f->flow);
-	if (send(f->fd, data, len, MSG_NOSIGNAL) < 0 && errno == ECONNREFUSED)
+	if (send(f->fd, data, len, MSG_NOSIGNAL) >= 0)
+		return true;
+	if (errno == ECONNREFUSED) {
 		retry_udp_flow_over_ipv4(f);
+	} else if (errno == EPERM && client_port_is_shown(f->fd)) {
+		close_udp_flow(f);
+		return false;
+	}
+
+	return true;
 }
 
 static void connect_next_waiting_flow(struct worker *w)
@@ -279,10 +287,8 @@ static void send_or_queue_datagram(struct worker *w, const struct flow_id *id, c
 	struct udp_flow *f = find_udp_flow(w, id);
 
 	if (f && f->fd >= 0) {
-		if (revalidate_udp_flow(f)) {
-			send_to_container(f, data, len);
+		if (revalidate_udp_flow(f) && send_to_container(f, data, len))
 			return;
-		}
 		f = nullptr;
 	}
 	if (!f)
@@ -307,7 +313,13 @@ static void open_udp_flow(struct udp_flow *f, int fd, const struct flow_id *id)
 		f->first_datagram = xmemdup(first->data, first->len);
 		f->first_len = first->len;
 	}
-	send_to_container(f, first->data, first->len);
+	/* A new entry does not match if the host's rules put the flow into a conntrack zone. */
+	if (!send_to_container(f, first->data, first->len)) {
+		struct flow_id without_entry = *id;
+
+		without_entry.hides_client_port = true;
+		send_or_queue_datagram(w, &without_entry, first->data, first->len);
+	}
 	for (auto d = first->next; d; d = d->next)
 		send_or_queue_datagram(w, id, d->data, d->len);
 	udp_backlog_free_datagrams(first);

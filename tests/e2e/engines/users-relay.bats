@@ -74,7 +74,7 @@ echo_flows() {
 	publish
 	bare pid alice
 	as alice heddle attach --network dual --name same -p 8090:90 -p 8090:90/udp "$pid"
-	on_host a ip netns add same
+	on_host a sh -ec 'ip netns add same; ip address add 192.168.77.10/24 dev lan0; ip address add fd00:77::10/64 dev lan0 nodad'
 	heddle a attach --network dual -p 8070:90 -p 8070:90/udp same
 	for namespace in "/proc/$pid/ns/net" /run/netns/same; do
 		read -r server < <(on_host a nsenter --net="$namespace" "$PY_DIR/port_parity.py" serve 90 3>&- 4>&-)
@@ -83,6 +83,61 @@ echo_flows() {
 	wait_for eval '[[ $(on_host a nft list set inet heddle_proxies relay6 2>&1) == *"udp . 8090"* ]]'
 	on_host a sh -c 'exec nsenter --net=/run/netns/lan "$@" 9</proc/self/ns/net' - \
 		"$PY_DIR/port_parity.py" compare 8070 8090 192.168.77.9,192.168.77.1 fd00:77::9,fd00:77::1
+}
+
+# second_port_server SOURCE-PORT: alice's container answers at UDP port 8090.  Flows outlive a test, so each needs source ports of its own.
+second_port_server() {
+	local pid server
+	bare pid alice
+	wait_for not has_server udp 8090 on_host a # the proxy of the test before
+	as alice heddle attach --network dual --name second -p 8090:90/udp "$pid"
+	read -r server < <(on_host a nsenter --target "$pid" --net "$PY_DIR/port_parity.py" serve 90 3>&- 4>&-)
+	PIDS+=" $server"
+	wait_for udp_answers "$1" w "192.168.77.9 $1"
+}
+# udp_answers SOURCE-PORT REQUEST PATTERN: of the first answer from any port
+udp_answers() {
+	# shellcheck disable=SC2053 # a pattern
+	[[ $(printf %s "$2" | in_container a lan socat -t 0.5 - "UDP-DATAGRAM:192.168.77.1:8090,bind=192.168.77.9:$1" 2>&1) == $3 ]]
+}
+
+# bats test_tags=slow
+@test "a UDP client keeps its port beside a program that has it, after a flush and the relay's death, and is served in a conntrack zone" {
+	local pid
+	second_port_server 20000
+	answers on_host a -- 20001
+	wait_for udp_answers 20001 w '192.168.77.9 20001'
+	on_host a nft flush ruleset
+	heddle a repair
+	wait_for udp_answers 20001 w '192.168.77.9 20001'
+	for pid in $(processes_of a); do
+		[[ $(cat "/proc/$pid/comm") != @(heddle-ports|ports-keeper) ]] || kill_and_wait "$pid"
+	done
+	wait_for udp_answers 20002 w '192.168.77.9 20002'
+	wait_for udp_answers 20001 w '192.168.77.9 *'
+	udp_answers 20001 w '192.168.77.9 20001'
+	on_host a nft 'table inet site { chain leaving { type filter hook output priority raw; ct zone set 5; }
+		chain arriving { type filter hook prerouting priority raw; ct zone set 5; }; }'
+	wait_for udp_answers 20003 w '192.168.77.9 *'
+}
+
+# bats test_tags=slow
+@test "an answer from a second port obeys a forward rule, an egress list and an ingress list" {
+	second_port_server 20010
+	[[ $(heddle a ps) == *8090*udp* ]]
+	wait_for udp_answers 20011 2 2
+	on_host a nft 'table inet site { chain ban { type filter hook forward priority 0; ip daddr 192.168.77.9 drop; }; }'
+	udp_answers 20011 2 ''
+	on_host a nft delete table inet site
+	heddle a network update --allow-egress 198.51.100.0/24 dual
+	wait_for udp_answers 20012 w '192.168.77.9 20012'
+	udp_answers 20011 2 ''
+	udp_answers 20012 2 ''
+	heddle a network update --opt-rm allow-egress dual
+	wait_for udp_answers 20012 2 2
+	heddle a network update --allow-ingress 192.168.77.8/32 dual
+	wait_for udp_answers 20012 w ''
+	udp_answers 20012 2 ''
 }
 
 @test "ufw closes a user's port, ufw allow opens it, and deny outgoing leaves it open" {

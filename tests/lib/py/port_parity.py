@@ -6,6 +6,7 @@
         prints its PID once it listens, by TCP and UDP in both families.
     port_parity.py compare DNAT-PORT RELAYED-PORT CLIENT,HOST...
         runs TABLE for each pair of addresses, and prints the results that it does not expect.
+        The host also has each address HOST with a 0 appended.
         Descriptor 9 is the host's network namespace.
 """
 import contextlib
@@ -61,16 +62,17 @@ def serve(port):
         spawn(serve_stream, *listener.accept())
 
 
+def on_host(*command):
+    subprocess.run(["nsenter", "--net=/proc/self/fd/9", *command], pass_fds=[9], check=True, capture_output=True)
+
+
 @contextlib.contextmanager
 def host_chain(hook, rule):
-    def nft(command):
-        subprocess.run(["nsenter", "--net=/proc/self/fd/9", "nft", command], pass_fds=[9], check=True)
-
-    nft(f"table inet site {{ chain site {{ type {hook}; {rule}; }}; }}")
+    on_host("nft", f"table inet site {{ chain site {{ type {hook}; {rule}; }}; }}")
     try:
         yield
     finally:
-        nft("delete table inet site")
+        on_host("nft", "delete table inet site")
 
 
 def ask(sock, to):
@@ -85,6 +87,17 @@ def seen_address(sock, to, _):
 
 def seen_port(sock, to, _):
     return "own" if int(ask(sock, to)[1]) == sock.getsockname()[1] else "other"
+
+
+def port_after_flush(sock, to, wait_s):
+    ask(sock, to)
+    on_host("conntrack", "-F")
+    return seen_port(sock, to, wait_s)
+
+
+def port_at_two_addresses(sock, to, wait_s):
+    ask(sock, to)
+    return f"{seen_port(sock, (to[0] + '0', to[1]), wait_s)}, {seen_port(sock, to, wait_s)}"
 
 
 def half_close(sock, to, _):
@@ -135,11 +148,14 @@ def ban(hook):
 TABLE = (
     # name, client, protocols, result with DNAT, result with the relay
     ("the client's address", seen_address, (TCP, UDP), "own", "own"),
-    ("the client's port", seen_port, (TCP, UDP), "own", "other"),
+    ("the client's port", seen_port, (TCP,), "own", "other"),
+    ("the client's port", seen_port, (UDP,), "own", "own"),
+    ("its port after conntrack has forgotten the flow", port_after_flush, (UDP,), "own", "own"),
+    ("its port at a second address, and then at the first", port_at_two_addresses, (UDP,), "other, own", "other, own"),
     ("a half-close", half_close, (TCP,), "complete", "complete"),
     ("a slow reader", slow_reader, (TCP,), "complete", "complete"),
     ("a burst", burst, (UDP,), "complete", "complete"),
-    ("an answer from a second port", second_port, (UDP,), "answer", "silence"),
+    ("an answer from a second port", second_port, (UDP,), "answer", "answer"),
     ("a redirect", redirect, (TCP, UDP), "refused", "own"),
     ("a ban in the input hook", ban("input"), (TCP, UDP), "answer", "silence"),
     ("a ban in the forward hook", ban("forward"), (TCP, UDP), "silence", "answer"),

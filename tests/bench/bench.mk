@@ -3,7 +3,7 @@
 # make bench: heddle's plugins against the upstream ones, see tests/bench/README.md.  BENCH_ARGS passes more options to
 # the runner, e.g. BENCH_ARGS='-n 50 -s bridge'.
 
-BENCH_SRC := $(filter-out $(addprefix tests/bench/,ask.c ends.c least.c steps.c),$(wildcard tests/bench/*.c))
+BENCH_SRC := $(filter-out $(addprefix tests/bench/,ask.c ends.c exchanges.c least.c steps.c),$(wildcard tests/bench/*.c))
 BENCH_ARGS ?=
 
 # The newest peers that Debian and conda-forge have (tests/lib/bin/fetch).  netavark is left out if it is not there.
@@ -86,6 +86,17 @@ bench-packets-instructions: bench-packets-needs deps-bench-ipvs
 $(BUILD)/bench/ends.so: tests/bench/ends.c
 	@mkdir -p $(@D)
 	$(CC) -O2 -Wall -Wextra -Werror -shared -fPIC -o $@ $<
+
+# A user's published port, beside the build BENCH_EARLIER, docker-proxy and pasta: half a minute.
+.PHONY: bench-port-relay
+bench-port-relay: deps-test all $(BUILD)/bench/exchanges
+	@tests/lib/bin/fetch docker-28 pasta
+	@tests/lib/bin/apart tests/bench/port-relay $(or $(ROUNDS),60) $(BUILD) $(or $(BENCH_EARLIER),$(BUILD)) \
+		$(ENGINES_CACHE)/docker-28/usr/sbin/docker-proxy $(ENGINES_CACHE)/pasta/pasta
+
+$(BUILD)/bench/exchanges: tests/bench/exchanges.c
+	@mkdir -p $(@D)
+	$(CC) -std=gnu23 -D_GNU_SOURCE -O2 -Wall -Wextra -Werror -o $@ $<
 
 # The cost of a service's VIP and published port against alternatives, and how fast backends change: 6 minutes.
 .PHONY: bench-services

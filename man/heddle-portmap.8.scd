@@ -226,8 +226,9 @@ For an outside client at a user's port, in both families:
 :  must be an input rule
 
 The relay does not bind a UDP client's port: a conntrack entry translates to it. The container sees another port if the same client port already
-has a flow to the same container port, as through a second address of the host. So it does if your rules put the flow into a conntrack zone,
-or if the kernel lacks _nf_conntrack_netlink_.
+has a flow with the same container port: through a second address of the host, or one that the container has begun. So it does if your rules put the flow into a conntrack zone,
+or if the kernel lacks _nf_conntrack_netlink_. If the relay is killed, its entries remain: what the container sends from that port to such a client is lost
+until the client sends again or the entry has been idle for two minutes.
 
 What the container sends from a second port, as with TFTP, or after conntrack has forgotten the flow, is an outgoing connection of its own.
 Forward rules and the egress allow-list decide about it and its replies, and input rules do not.

@@ -5,9 +5,9 @@
  * TFTP and STUN need that.  If the relay bound that port, any client could keep a program of the host from binding it.
  * So the kernel chooses the socket's port, and a conntrack entry translates it.
  *
- * The entry and the flow end independently.  Without the entry, a rule of client-address.c refuses the next datagram,
- * and the worker opens a new flow for it.  Without the flow, the entry expires, unless a new flow needs one of its
- * tuples first.  So neither the end of a flow nor a new relay needs a message.
+ * Without the entry, a rule of client-address.c refuses the flow's next datagram, and the worker opens a new flow for it.
+ * Without the flow, the entry would misdirect all that the container sends from that port to the client, and each such
+ * datagram would renew it.  So it is deleted when its flow is closed, or after a crash when a new flow needs a tuple.
  */
 #include <errno.h>
 
@@ -20,7 +20,7 @@
 
 struct leftover_search {
 	const struct flow_id *id;
-	uint16_t socket_port; /* of the new flow */
+	uint16_t socket_port; /* of the new flow, or 0 */
 	struct conntrack_delete_queue to_delete;
 };
 
@@ -54,15 +54,29 @@ static int queue_if_leftover(const struct nlmsghdr *nlh, void *data)
 	return 0;
 }
 
-/* Delete the entries of closed flows that are in the way of @orig.  Return: whether there were any. */
-static bool delete_leftovers(struct nl *nl, const struct flow_id *id,
-			     const struct conntrack_tuple *orig, uint16_t client_port)
+/* The flow as the container sees it. */
+static struct conntrack_tuple make_seen_tuple(const struct flow_id *id)
 {
-	struct leftover_search search = { .id = id, .socket_port = orig->sport };
-	struct conntrack_tuple tuples[] = { *orig, conntrack_invert_tuple(orig) };
+	struct conntrack_tuple seen = { .proto = IPPROTO_UDP };
 
-	tuples[1].dport = client_port;
-	for (size_t i = 0; i < ARRAY_SIZE(tuples); i++) {
+	seen.src = ip_from_sockaddr(&id->client, &seen.sport);
+	seen.dst = ip_from_sockaddr(&id->container_addr, &seen.dport);
+
+	return seen;
+}
+
+/*
+ * Delete the entries of closed flows that have the replies of @id, or the @socket_port of its new socket, unless that
+ * is 0.  Return: whether there were any.
+ */
+static bool delete_leftovers(struct nl *nl, const struct flow_id *id, uint16_t socket_port)
+{
+	const struct conntrack_tuple seen = make_seen_tuple(id);
+	struct leftover_search search = { .id = id, .socket_port = socket_port };
+	struct conntrack_tuple tuples[] = { conntrack_invert_tuple(&seen), seen };
+
+	tuples[1].sport = socket_port;
+	for (size_t i = 0; i < (socket_port ? ARRAY_SIZE(tuples) : 1); i++) {
 		conntrack_put_lookup(nl, &tuples[i]);
 		(void)nl_query(nl, queue_if_leftover, &search, nullptr);
 	}
@@ -75,22 +89,26 @@ void client_port_show(struct rules *rules, int fd, const struct flow_id *id)
 {
 	const int priority = RULESET_RELAY_CLIENT_PORT;
 	const uint16_t port = ntohs(id->client.ip4.sin_port);
-	struct conntrack_tuple orig = { .proto = IPPROTO_UDP };
+	struct conntrack_tuple orig = make_seen_tuple(id);
 	union address local = {};
 	int r;
 
 	if (rules->lacks_ctnetlink || port == 0 || !has_priority(fd, RULESET_RELAY_AS_CLIENT) ||
 	    getsockname(fd, &local.any, &(socklen_t){ sizeof(local) }) < 0)
 		return;
-	orig.src = ip_from_sockaddr(&local, &orig.sport);
-	orig.dst = ip_from_sockaddr(&id->container_addr, &orig.dport);
+	orig.sport = ntohs(local.ip4.sin_port);
 	r = conntrack_add_with_source_port(rules->nft, &orig, port, RULESET_RELAY_CT_MARK);
-	if (r == -EEXIST && delete_leftovers(rules->nft, id, &orig, port))
+	if (r == -EEXIST && delete_leftovers(rules->nft, id, orig.sport))
 		r = conntrack_add_with_source_port(rules->nft, &orig, port, RULESET_RELAY_CT_MARK);
 	if (r == 0)
 		(void)setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &priority, sizeof(priority));
 	/* The kernel would run modprobe for each flow. */
 	rules->lacks_ctnetlink = r == -EINVAL || r == -EOPNOTSUPP;
+}
+
+void client_port_release(struct nl *nl, const struct flow_id *id)
+{
+	(void)delete_leftovers(nl, id, 0);
 }
 
 bool client_port_is_shown(int fd)

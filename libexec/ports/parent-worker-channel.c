@@ -107,6 +107,11 @@ int worker_request_from_parent(struct flow *f, enum message_kind kind)
 	return apply_response(f, &m);
 }
 
+void worker_report_closed(const struct flow *f)
+{
+	(void)send_request(f, MESSAGE_CLOSED);
+}
+
 int worker_begin_connect(struct flow *f)
 {
 	const int r = send_request(f, MESSAGE_CONNECT);

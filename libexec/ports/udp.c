@@ -84,7 +84,8 @@ static struct udp_flow *add_udp_flow(const struct flow *flow)
 	return f;
 }
 
-static void close_udp_flow(struct udp_flow *f)
+/* This leaves the flow's conntrack entry. */
+static void free_udp_flow(struct udp_flow *f)
 {
 	struct worker *w = f->flow.worker;
 
@@ -100,6 +101,16 @@ static void close_udp_flow(struct udp_flow *f)
 	hash_table_remove(&w->udp_flows_by_id, &f->by_id);
 	free(f->first_datagram);
 	free(f);
+}
+
+static void close_udp_flow(struct udp_flow *f)
+{
+	const bool has_entry = f->fd >= 0 && client_port_is_shown(f->fd);
+	const struct flow flow = f->flow;
+
+	free_udp_flow(f);
+	if (has_entry)
+		worker_report_closed(&flow);
 }
 
 /* Return: false if the flow was closed, as its target has changed or it is now forbidden. */
@@ -414,6 +425,6 @@ void udp_relay_expire_flows(struct worker *w)
 	for (struct flow *f = TAILQ_LAST(&w->udp_flows.list, flow_list), *newer;
 	     f && ev_now(w->loop) - f->last_active > timeout_s; f = newer) {
 		newer = TAILQ_PREV(f, flow_list, list);
-		close_udp_flow((struct udp_flow *)f);
+		free_udp_flow((struct udp_flow *)f); /* its entry has been idle for as long */
 	}
 }

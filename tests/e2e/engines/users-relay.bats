@@ -122,6 +122,20 @@ udp_answers() {
 }
 
 # bats test_tags=slow
+@test "a container reaches a UDP peer whose flow has ended with the address's previous owner" {
+	local pid
+	second_port_server 20020
+	as alice heddle detach second
+	bare pid alice
+	as alice heddle attach --network dual --name second "$pid"
+	answers in_container a lan -- 20020
+	wait_for dials_from_port_90 "$pid" 20020
+}
+dials_from_port_90() {
+	[[ -n $(echo | on_host a nsenter --target "$1" --net socat -t 0.5 - "UDP:192.168.77.9:$2,sourceport=90") ]]
+}
+
+# bats test_tags=slow
 @test "an answer from a second port obeys a forward rule, an egress list and an ingress list" {
 	second_port_server 20010
 	[[ $(heddle a ps) == *8090*udp* ]]

@@ -231,7 +231,8 @@ or if the kernel lacks _nf_conntrack_netlink_. If the relay is killed, its entri
 until the client sends again or the entry has been idle for two minutes.
 
 What the container sends from a second port, as with TFTP, or after conntrack has forgotten the flow, is an outgoing connection of its own.
-Forward rules and the egress allow-list decide about it and its replies, and input rules do not.
+Forward rules and the egress allow-list decide about it and its replies, and input rules do not. So do not run *conntrack -D* after a ban in the input rules:
+if the container has the same port as the host and keeps sending, the session then goes on.
 
 ## Limits
 

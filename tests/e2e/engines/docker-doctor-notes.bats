@@ -61,6 +61,7 @@ resolves_outside_name() { [[ $(lookup box www.example.org) == 'NOERROR 192.0.2.7
 	at client ip neigh replace 10.61.0.8 lladdr 02:42:00:00:00:07 dev eth0
 	# The bridge sends to the port that has used the MAC address last, so old must be silent before new sends.
 	at old sysctl -qw net.ipv6.conf.all.disable_ipv6=1
-	at new ping -q -c 1 10.61.0.1
-	fails_with 'new and old have the same MAC address' heddle a why client 10.61.0.8:80
+	# A late ARP frame of old takes the address back, and then the connection really works.
+	is_blamed() { at new ping -q -c 1 10.61.0.1 && fails_with 'new and old have the same MAC address' heddle a why client 10.61.0.8:80; }
+	wait_for is_blamed
 }

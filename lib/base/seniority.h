@@ -2,8 +2,8 @@
 /*
  * seniority - which of two definitions of a cluster keeps a name or a port that both claim
  *
- * The order is total, and depends on nothing that changes or that a node may have yet to learn.  Whoever
- * removes a duplicate only in favour of an older one therefore never removes the last, however late its view is.
+ * The order is total, and depends only on the definitions' immutable fields.  So a node that removes a
+ * duplicate only in favour of an older one never removes the last, even if its view is stale.
  */
 #ifndef BASE_SENIORITY_H
 #define BASE_SENIORITY_H

@@ -147,7 +147,7 @@ static char *describe_lost_address(const struct cluster *c, const char *route_cl
 		return xasprintf(
 			"this host no longer has this node's address %s, and no member answers at "
 			"its new one: "
-			"%s the hosts have new addresses for good, add the line \"seeds = %s\" to "
+			"%s the hosts have permanent new addresses, add the line \"seeds = %s\" to "
 			"netd.conf on the other hosts, and reload netd there",
 			ip_str(&c->advertised_addr.ip, own),
 			*ifname ? "if" : "bring up the VPN or link that had the old one; or, if",
